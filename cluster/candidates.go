@@ -9,22 +9,23 @@ import (
 	"port67/cluster/transport"
 )
 
-// rivals records which other nodes are candidates together with this one (G25). The library grants a pre-vote
-// to every candidate. So two nodes that miss the leader together both stand, and each votes for itself.
-type rivals struct {
+// candidates records which other nodes are candidates together with this one (G25). The library grants a
+// pre-vote to every candidate. So two nodes that miss the leader together both stand, and each votes for
+// itself.
+type candidates struct {
 	mu    sync.Mutex
 	terms map[raft.ServerID]uint64 // the term for which each node last asked while this node was a candidate
 }
 
 // observe is a raft.FilterFn that passes nothing on. The library calls it before it answers a pre-vote.
-func (r *rivals) observe(o *raft.Observation) bool {
+func (r *candidates) observe(o *raft.Observation) bool {
 	if asked, ok := o.Data.(raft.RequestPreVoteRequest); ok && o.Raft.State() == raft.Candidate {
 		r.note(raft.ServerID(asked.ID), asked.Term)
 	}
 	return false
 }
 
-func (r *rivals) note(id raft.ServerID, term uint64) {
+func (r *candidates) note(id raft.ServerID, term uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.terms == nil {
@@ -37,7 +38,7 @@ func (r *rivals) note(id raft.ServerID, term uint64) {
 // a rival it does not wait. Otherwise it waits one step, because the rival may already stand without knowing
 // of this node, and another step for each rival with a lower ID. The wait is at most half of the election
 // timeout, so a rival that cannot win only delays the election.
-func (r *rivals) wait(self raft.ServerID, term uint64, electionTimeout time.Duration) time.Duration {
+func (r *candidates) wait(self raft.ServerID, term uint64, electionTimeout time.Duration) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	step, wait := electionTimeout/6, time.Duration(0)
@@ -66,7 +67,7 @@ func (t takingTurns) RequestPreVote(id raft.ServerID, to raft.ServerAddress,
 	err := t.Network.RequestPreVote(id, to, args, reply)
 	if library := t.node.started.Load(); err == nil && reply.Granted && library != nil {
 		timeout := library.ReloadableConfig().ElectionTimeout
-		time.Sleep(t.node.rivals.wait(raft.ServerID(args.ID), args.Term, timeout))
+		time.Sleep(t.node.candidates.wait(raft.ServerID(args.ID), args.Term, timeout))
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/storage"
+	"port67/storage/membership"
 	"port67/storage/membership/condition"
 )
 
@@ -23,7 +24,7 @@ func (l *localNode) ownCondition() condition.Member {
 
 // reportedCondition returns the findings of a member about itself, and the leader's findings about its log.
 // The leader passes both on, so all nodes have the same result.
-func (l *leadership) reportedCondition(id storage.NodeID) condition.Member {
+func (l *resigner) reportedCondition(id storage.NodeID) condition.Member {
 	leader, peer := l.leader.current().id, l.health.Peer(id)
 	reported := condition.Of(peer.Findings, peer.Trouble)
 	switch {
@@ -40,7 +41,7 @@ func (l *leadership) reportedCondition(id storage.NodeID) condition.Member {
 const deafText = "does not acknowledge log entries, so it does not count towards the quorum"
 
 // conditionOf returns the condition of a member for the decisions of the leader.
-func (l *leadership) conditionOf(id storage.NodeID) condition.Member {
+func (l *resigner) conditionOf(id storage.NodeID) condition.Member {
 	c := l.reportedCondition(id)
 	if l.deaf(id) {
 		c = c.With(condition.Deaf, deafText)
@@ -54,7 +55,7 @@ func (l *leadership) conditionOf(id storage.NodeID) condition.Member {
 // stillAbsent reports whether this leader has replaced the member because of its absence, and has had no
 // contact with it since. A new leader assumes for a moment that all other members run. An absence long before
 // the election does not count, because the election may have waited for the end of a partition.
-func (l *leadership) stillAbsent(id storage.NodeID) bool {
+func (l *resigner) stillAbsent(id storage.NodeID) bool {
 	found, elected := l.absence.Absence(), l.leader.current().since
 	recent := elected.Sub(found.Since) < l.timing.silence()+l.timing.ContactTimeout
 	return id == found.Leader && recent && l.health.Peer(id).LastContact.Before(elected)
@@ -62,7 +63,7 @@ func (l *leadership) stillAbsent(id storage.NodeID) bool {
 
 // deaf reports whether a member does not acknowledge the leader's entries. A leader knows that from its own
 // calls, of which one carries the end of the log at least every two seconds. Other nodes are told.
-func (l *leadership) deaf(id storage.NodeID) bool {
+func (l *resigner) deaf(id storage.NodeID) bool {
 	leader := l.leader.current()
 	if leader.id != l.id {
 		return l.health.Peer(id).Deaf
@@ -77,10 +78,10 @@ func (l *leadership) deaf(id storage.NodeID) bool {
 
 // shownCondition returns the condition of a member for the status. It adds what this node knows from its own
 // contact with the member. mute is true if the member's calls to the leader get no answer.
-func (n *Node) shownCondition(m *MemberStatus, mute bool) condition.Member {
+func (n *Node) shownCondition(m *membership.Member, mute bool) condition.Member {
 	id := m.Node.ID
-	c := n.leadership.reportedCondition(id)
-	deaf := n.leadership.deaf(id)
+	c := n.resigner.reportedCondition(id)
+	deaf := n.resigner.deaf(id)
 	settled := m.Voter && n.mesh.Settled(id) // The leader may still be dialling a member that has just started.
 	switch {
 	case !m.Alive:

@@ -23,10 +23,10 @@ import (
 func decisions(seed uint64, conditions []condition.Member) string {
 	random := rand.New(rand.NewPCG(seed, 1))
 	view := policy.Cluster{Timing: policy.Timing{Contact: 1}}
-	var members []MemberStatus
+	var members []membership.Member
 	var out []any
 	for i, c := range conditions {
-		m := MemberStatus{
+		m := membership.Member{
 			Node: storage.Node{ID: storage.NodeID(fmt.Sprint(i))}, Leader: i == 0, Voter: i == 0 || random.IntN(5) > 0,
 			Alive: !c.Has(condition.Absent), DiskLow: random.IntN(3) == 0, Findings: c.Findings(), Trouble: c.Trouble(),
 		}

@@ -317,7 +317,7 @@ func TestAppendEntries_ALargeEntryHasTheTimeThatASlowLinkNeeds_G21(t *testing.T)
 			committed <- leader.apply(storage.SetConfig{Config: sample().Config, Source: strings.Repeat("#", 4<<20)})
 			cancel()
 		}()
-		if err := leader.leadership.watchCommits(ctx); !errors.Is(err, context.Canceled) {
+		if err := leader.resigner.watchCommits(ctx); !errors.Is(err, context.Canceled) {
 			t.Fatalf("%v, want that the entry is committed", err)
 		}
 		if err := <-committed; err != nil {

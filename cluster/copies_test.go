@@ -109,7 +109,7 @@ func TestTakeOver_TheRecoveryEndsWithTheDoubt(t *testing.T) {
 			_, _ = all[0].kill(), all[1].kill()
 			all[0].back()
 			eventually(t, "the take-over", func() bool {
-				_, err := all[0].Continue(patient(t), redundancy.Wish{ClosePools: c.closePools})
+				_, err := all[0].TakeOver(patient(t), redundancy.TakeOverRequest{ClosePools: c.closePools})
 				return err == nil
 			})
 			eventually(t, "a recovery", all[0].recovering)

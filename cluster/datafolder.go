@@ -265,16 +265,16 @@ func (s *spaceMonitor) has(octets uint64) bool {
 }
 
 // room returns the level of free space, which determines how much the lease journal may write.
-func (s *spaceMonitor) room() disk.Room {
+func (s *spaceMonitor) room() disk.WriteLimit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.isLow():
-		return disk.RoomNone
+		return disk.WriteNothing
 	case diskspace.NearlyExhausted(s.last.Free, s.last.Total, s.needed()):
-		return disk.RoomTight
+		return disk.WriteLittle
 	}
-	return disk.RoomEnough
+	return disk.WriteAll
 }
 
 // setShort sets whether most voters have too little free space for new bindings.

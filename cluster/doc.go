@@ -24,25 +24,25 @@
 //	propose.go forward.go  proposer: commits commands on the leader, or forwards them to the leader
 //	replica.go             replica: this node's copy of the state
 //	                       stateComparison: compares the state with those of the other nodes
-//	raft.go                raftNode: the Raft library and its settings; snapshotter: takes snapshots
-//	timeouts.go            changes to the timeouts of the running library
-//	candidates.go              candidates take turns, so that they do not split the vote
-//	succession.go          connects package absence, which notices that the leader is gone
-//	lead.go                leaderLoop: the leader's periodic tasks
-//	dates.go               the leader's comparison of its clock with the calendar
-//	holders.go             the exchanges of buckets that keep or move service addresses
-//	condition.go           what this node knows about the condition of each member
-//	transfer.go            leadership: transfers leadership, and stops a leader that commits nothing
-//	report.go              reporter: health reports to the leader; the replies contain cluster time
-//	peers.go               peers: calls between nodes
-//	found.go join.go       creating a cluster, and joining a cluster
-//	members.go             memberChanges: operators' changes to members; the current list of members
-//	fence.go               startupCheck: checks whether this node has lost data
-//	rejoin.go              rejoiner: makes a node that has lost data a new member
-//	halves.go              the take-over by half of the voters; one of two voters that stops
-//	old.go                 the search for nodes that this cluster has continued without
-//	restart.go             restarts: checks installed programs, and restarts one node at a time
-//	status.go              the cluster as this node sees it, and its lease history
+//	raft.go           raftNode: the Raft library and its settings; snapshotter: takes snapshots
+//	timeouts.go       changes to the timeouts of the running library
+//	candidates.go     candidates take turns, so that they do not split the vote
+//	succession.go     connects package absence, which notices that the leader is gone
+//	lead.go           leaderLoop: the leader's periodic tasks
+//	dates.go          the leader's comparison of its clock with the calendar
+//	holders.go        the exchanges of buckets that keep or move service addresses
+//	condition.go      what this node knows about the condition of each member
+//	transfer.go       leadership: transfers leadership, and stops a leader that commits nothing
+//	report.go         reporter: health reports to the leader; the replies contain cluster time
+//	peers.go          peers: calls between nodes
+//	found.go join.go  creating a cluster, and joining a cluster
+//	members.go        memberChanges: operators' changes to members; the current list of members
+//	fence.go          startupCheck: checks whether this node has lost data
+//	rejoin.go         rejoiner: makes a node that has lost data a new member
+//	halves.go         the take-over by half of the voters; one of two voters that stops
+//	old.go            the search for nodes that this cluster has continued without
+//	restart.go        restarts: checks installed programs, and restarts one node at a time
+//	status.go         the cluster as this node sees it, and its lease history
 //
 // Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G26).
 //

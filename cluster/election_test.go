@@ -59,7 +59,7 @@ func TestG25_RivalThatCannotWinOnlyDelays(t *testing.T) {
 		t.Helper()
 		leader, others := c.lead()
 		for _, s := range others {
-			s.raft.rivals.note("n0", leader.raft.CurrentTerm()+1) // It comes before all.
+			s.raft.candidates.note("n0", leader.raft.CurrentTerm()+1) // It comes before all.
 		}
 		if took, _ := replaceLeader(t, c, 0); took < 500*time.Millisecond || took > 1200*time.Millisecond {
 			t.Errorf("a leader after %v, want 0.5s to 1.2s", took)

@@ -285,7 +285,7 @@ func TestSpace_Marks(t *testing.T) {
 					t.Errorf("mode %d: admit = %v", mode, err)
 				}
 			}
-			if stopped := s.room() == disk.RoomNone; stopped != c.refused {
+			if stopped := s.room() == disk.WriteNothing; stopped != c.refused {
 				t.Errorf("the history has stopped: %t, want %t", stopped, c.refused)
 			}
 		})

@@ -170,7 +170,7 @@ func (s *service) Recall(ctx context.Context, _ *peerv1.HighWaterMarkRequest,
 	end := s.n.raft.end()
 	reply := &peerv1.HighWaterMarkReply{
 		Mark: fence.ToProto(id, s.n.fence.marks.Get(id)), LastTerm: end.Term, LastIndex: end.Index,
-		Standing: s.n.taker.Standing(),
+		Standing: s.n.taker.TakeOverStatus(),
 	}
 	for id := range s.n.members.Voters() {
 		reply.Voters = append(reply.Voters, string(id))

@@ -16,25 +16,21 @@ import (
 	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
 )
 
-// TakeOver is Continue for callers that need no details.
-func (n *Node) TakeOver(ctx context.Context, afterRestart, validateOnly bool,
-) (survivors, absent []string, err error) {
-	c, err := n.Continue(ctx, redundancy.Wish{AfterRestart: afterRestart, ValidateOnly: validateOnly})
-	return c.Survivors, c.Absent, err
-}
-
-// Continue continues the cluster after exactly half of its voters have failed. It must never be called on
+// TakeOver continues the cluster after exactly half of its voters have failed. It must never be called on
 // both halves while both run.
-func (n *Node) Continue(ctx context.Context, wish redundancy.Wish) (redundancy.Continued, error) {
-	continued, err := n.taker.TakeOver(ctx, wish)
-	if err == nil && !wish.ValidateOnly && n.Barrier(ctx) == nil && n.drainCause(n.id) == storage.DrainForRemoval {
+func (n *Node) TakeOver(ctx context.Context, request redundancy.TakeOverRequest,
+) (redundancy.TakeOverResult, error) {
+	result, err := n.taker.TakeOver(ctx, request)
+	if err == nil && !request.ValidateOnly && n.Barrier(ctx) == nil &&
+		n.drainCause(n.id) == storage.DrainForRemoval {
 		// The operator has chosen this node since. After an error, the status shows it as drained.
 		_ = n.drainFor(ctx, storage.DrainByOperator, n.id, false)
 	}
-	return continued, err
+	return result, err
 }
 
 // abstain gives up this node's vote if it is one of two voters, so that the other keeps a quorum when this
@@ -106,7 +102,7 @@ func (n *Node) removedBy(id storage.NodeID) {
 // recovers reports whether a take-over can begin a recovery. A node that has just started knows the feature
 // level only from its folder.
 func (n *Node) recovers() bool {
-	return max(n.replica.level(), n.data.folder.Format()) >= feature.Rivals
+	return max(n.replica.level(), n.data.folder.Format()) >= feature.TakeOverRecovery
 }
 
 // endRecovery implements takeover.Options.EndRecovery. A member with this node's state has passed its own
@@ -146,8 +142,11 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 		Terms:  func() (uint64, uint64) { return n.raft.CurrentTerm(), n.raft.end().Term },
 		Member: n.members.Get, Ask: n.askTakeOver, InTouch: n.InTouch, Open: n.fence.Open, Halt: n.halt,
 		Others: n.members.Others, Serving: n.Serving, Served: n.former.Served, Now: n.Time, Recovers: n.recovers,
-		StandingOf: func(id storage.NodeID) (*peerv1.Standing, bool) { return n.mesh.Standing(id) },
-		Position:   func() *peerv1.HighWaterMark { return fence.ToProto(n.id, fencedNode{n.fence}.Position()) },
+		TakeOverStatusOf: func(id storage.NodeID) (*peerv1.Standing, bool) { return n.mesh.TakeOverStatus(id) },
+		Position: func() *peerv1.HighWaterMark {
+			return fence.ToProto(n.id,
+				fencedNode{n.fence}.Position())
+		},
 		Lost: func(p *peerv1.HighWaterMark) bool {
 			return n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
 		},
@@ -188,7 +187,7 @@ func (n *Node) hasFollowed() bool {
 
 // judgedMembers returns the members for a take-over. It first waits until this node has called them for long
 // enough to know which of them are absent. A member that can only call this node is absent, too.
-func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error) {
+func (n *Node) judgedMembers(ctx context.Context) (all []membership.Member, err error) {
 	failing := func(m storage.Node) bool {
 		return !n.mesh.Calls(m.ID) && time.Since(n.mesh.Heard(m.ID)) < aliveMax
 	}
@@ -205,7 +204,7 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 	for _, node := range n.members.All() {
 		if !n.members.ToldRemoved(node.ID) { // The state of a node that has just started is outdated.
 			alive := node.ID == n.id || n.mesh.Calls(node.ID)
-			m := MemberStatus{Node: node, Voter: voters[node.ID], Alive: alive, Halted: n.isHalted(node.ID)}
+			m := membership.Member{Node: node, Voter: voters[node.ID], Alive: alive, Halted: n.isHalted(node.ID)}
 			all = append(all, m)
 		}
 	}
@@ -214,7 +213,7 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 
 // isHalted reports whether a member runs, but serves no clients until an operator acts.
 func (n *Node) isHalted(id storage.NodeID) bool {
-	s, current := n.mesh.Standing(id)
+	s, current := n.mesh.TakeOverStatus(id)
 	return current && s.GetHalted() || id == n.id && !n.Serving()
 }
 

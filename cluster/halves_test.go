@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"port67/storage"
+	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
 )
 
@@ -38,12 +39,12 @@ func whole(t *testing.T, all []*member) {
 }
 
 // takesOver repeats the command until the absent nodes have been silent for long enough.
-func (m *member) takesOver() (c redundancy.Continued) {
+func (m *member) takesOver() (c redundancy.TakeOverResult) {
 	m.t.Helper()
 	var last string
 	eventually(m.t, m.info.Name+" takes over", func() bool {
 		var err error
-		c, err = m.Continue(patient(m.t), redundancy.Wish{})
+		c, err = m.TakeOver(patient(m.t), redundancy.TakeOverRequest{})
 		if refusal := fmt.Sprint(err); refusal != last {
 			m.t.Log("take-over:", refusal)
 			last = refusal
@@ -171,7 +172,7 @@ func TestTakeOver_RefusedForAMinorityAndAMajority(t *testing.T) {
 	all := clusterOf(t, 3)
 	refusedBecause := func(why string) {
 		eventually(t, "a refusal because "+why, func() bool {
-			_, _, err := all[0].TakeOver(patient(t), false, false)
+			_, err := all[0].TakeOver(patient(t), redundancy.TakeOverRequest{})
 			if !errors.Is(err, storage.ErrRefused) {
 				t.Fatalf("got %v, want a refusal", err)
 			}
@@ -250,7 +251,7 @@ func TestTakeOver_BothSides(t *testing.T) {
 			all[1].back()
 			all[1].stopsBecause("both sides")
 			all[0].stopsBecause("taken over")
-			if !slices.ContainsFunc(all[1].Status().Members, func(s MemberStatus) bool { return s.Split }) {
+			if !slices.ContainsFunc(all[1].Status().Members, func(s membership.Member) bool { return s.Split }) {
 				t.Error("no member of the status is marked as split")
 			}
 			for i, m := range all {

@@ -319,7 +319,7 @@ func TestTransfer_ToAFullDiskRatherThanToNobody(t *testing.T) {
 	eventually(t, "whoever leads knows of the full disks, and hands over", func() bool {
 		leader, others := leaderOf(t, members) // Leadership moves while only one disk is known to be full.
 		return leader.health.Peer(others[0].id).DiskLow && leader.health.Peer(others[1].id).DiskLow &&
-			leader.leadership.transfer("") == nil
+			leader.resigner.transfer("") == nil
 	})
 }
 

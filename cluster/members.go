@@ -86,7 +86,8 @@ func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error
 }
 
 // drainFor is Drain for any cause.
-func (n *Node) drainFor(ctx context.Context, cause storage.DrainCause, id storage.NodeID, drained bool) error {
+func (n *Node) drainFor(ctx context.Context, cause storage.DrainCause, id storage.NodeID, drained bool,
+) error {
 	r, err := n.Propose(ctx, storage.DrainNode{ID: id, Drained: drained, Cause: cause})
 	if err != nil {
 		return err
@@ -98,7 +99,7 @@ func (n *Node) drainFor(ctx context.Context, cause storage.DrainCause, id storag
 		return nil
 	}
 	if len(n.members.Voters()) > 1 {
-		if err := n.leadership.stepDown(ctx, id); err != nil {
+		if err := n.resigner.stepDown(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -222,7 +223,7 @@ type memberChanges struct {
 	peers        *peers
 	proposer     *proposer
 	certificates *certificates
-	leadership   *leadership
+	resigner     *resigner
 	taker        *takeover.Taker
 	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
 	replacing sync.Mutex
@@ -282,14 +283,14 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		return err
 	}
 	if id == c.id {
-		if err := c.leadership.transfer(""); err != nil {
+		if err := c.resigner.transfer(""); err != nil {
 			return fmt.Errorf("%w: node %s is the leader and cannot hand over: %w", storage.ErrRefused, id, err)
 		}
 		return errNotLeader
 	}
 	silent := time.Since(c.health.Peer(id).LastContact) >= c.timing.ContactTimeout
 	sought := silent && c.taker.Without(id) && !c.taker.Claim().GetYielded() &&
-		c.replica.level() >= feature.Rivals
+		c.replica.level() >= feature.TakeOverRecovery
 	begin := storage.DrainNode{ID: id, Drained: true}
 	if c.replica.level() >= feature.DrainCauses {
 		begin.Cause = storage.DrainForRemoval
@@ -362,7 +363,7 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 			c.health.Describe(&m, listening, now)
 			m.Deaf = !c.isCaughtUp(m.ID, now) || c.abstains(m.ID)
 		}
-		found := c.leadership.conditionOf(m.ID)
+		found := c.resigner.conditionOf(m.ID)
 		m.Findings, m.Trouble = found.Findings(), found.Trouble()
 		view.Members = append(view.Members, m)
 	}

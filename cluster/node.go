@@ -71,7 +71,7 @@ type Node struct {
 	clusterClock *clustertime.ClusterClock
 	proposer     *proposer
 	states       *stateComparison
-	lone         atomic.Pointer[loneCopy] // nil while it has a quorum
+	noQuorum     atomic.Pointer[noQuorumCopy] // nil while it has a quorum
 
 	// The other members, and the connections to them.
 	members *members.Directory
@@ -88,7 +88,7 @@ type Node struct {
 	fence         *startupCheck
 	rejoiner      *rejoiner
 	reporter      *reporter
-	leadership    *leadership
+	resigner      *resigner
 	memberChanges *memberChanges
 	taker         *takeover.Taker
 
@@ -238,7 +238,7 @@ func (n *Node) loadIdentity(o Options) error {
 // addParts creates the parts that depend on the members and on the free disk space.
 func (n *Node) addParts() {
 	n.proposer = newProposer(n)
-	n.leadership = &leadership{
+	n.resigner = &resigner{
 		localNode: n.localNode, raft: n.raft, replica: n.replica, leader: n.leader, members: n.members,
 		health: n.health, peers: n.peers,
 	}
@@ -249,16 +249,16 @@ func (n *Node) addParts() {
 	n.memberChanges = &memberChanges{
 		localNode: n.localNode, raft: n.raft, replica: n.replica, clusterClock: n.clusterClock, members: n.members,
 		health: n.health, space: n.data.space, peers: n.peers, proposer: n.proposer, certificates: n.certificates,
-		leadership: n.leadership, taker: n.taker,
+		resigner: n.resigner, taker: n.taker,
 	}
 	n.reporter = &reporter{
 		localNode: n.localNode, data: n.data, raft: n.raft, replica: n.replica, clusterClock: n.clusterClock,
 		leader: n.leader, members: n.members, health: n.health, fence: n.fence, rejoiner: n.rejoiner,
-		peers: n.peers, leadership: n.leadership,
+		peers: n.peers, resigner: n.resigner,
 	}
 	n.mesh = newMesh(n)
-	n.leadership.mesh, n.replica.gauge = n.mesh, &n.gauge
-	n.leadership.absence = newAbsenceWatch(n)
+	n.resigner.mesh, n.replica.gauge = n.mesh, &n.gauge
+	n.resigner.absence = newAbsenceWatch(n)
 	n.reporter.verifier = newVerifier(n.reporter.leads)
 }
 
@@ -311,7 +311,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 		return fmt.Errorf("data folder %s: %w", n.data.folder.Dir(), err)
 	}
 	n.replica.start()
-	n.mesh.Publish(n.taker.Standing())
+	n.mesh.Publish(n.taker.TakeOverStatus())
 	n.data.snapshotter = &snapshotter{
 		self: n.id, raft: n.raft, store: n.data.store, snapshots: n.data.snapshots, replica: n.replica,
 		space: n.data.space, limits: o.LogLimits.withDefaults(), folder: n.data.folder.Dir(), logger: n.logger,
@@ -350,8 +350,8 @@ func (n *Node) Run(ctx context.Context) error {
 		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.completeRemovals, n.rejoiner.run, n.data.watch, n.states.watch,
-		n.leadership.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
-		n.keepAlone, n.freeAddresses, n.passCalls, n.leadership.absence.Run, n.awaitFatal,
+		n.resigner.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
+		n.keepNoQuorumCopy, n.freeAddresses, n.passCalls, n.resigner.absence.Run, n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

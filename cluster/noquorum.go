@@ -15,19 +15,20 @@ import (
 	"port67/storage/noquorum"
 )
 
-// aloneAfter is the time for which a node applies nothing without a leader, before it serves alone. A node
+// noQuorumAfter is the time for which a node applies nothing without a leader, before it serves alone. A node
 // that starts has asked the other members by then whether it has lost data, or was removed.
-const aloneAfter = 2 * time.Second
+const noQuorumAfter = 2 * time.Second
 
-// loneCopy is what a node serves alone for as long as it has applied its log up to applied, and no further.
-type loneCopy struct {
+// noQuorumCopy is what a node serves alone for as long as it has applied its log up to applied, and no
+// further.
+type noQuorumCopy struct {
 	copy    *noquorum.Copy // nil if it serves nothing
 	applied uint64
 }
 
-// Alone returns the reservations that this node serves now without a quorum, or nil.
-func (n *Node) Alone() *noquorum.Copy {
-	l := n.lone.Load()
+// NoQuorumCopy returns the reservations that this node serves now without a quorum, or nil.
+func (n *Node) NoQuorumCopy() *noquorum.Copy {
+	l := n.noQuorum.Load()
 	if l == nil || n.InTouch() || !n.Serving() || n.rejoiner.underway.Load() || n.former.Outdated() ||
 		n.replica.position().index != l.applied {
 		return nil
@@ -35,26 +36,26 @@ func (n *Node) Alone() *noquorum.Copy {
 	return l.copy
 }
 
-// keepAlone is the goroutine that prepares what a node serves without a quorum.
-func (n *Node) keepAlone(ctx context.Context) error {
+// keepNoQuorumCopy is the goroutine that prepares what a node serves without a quorum.
+func (n *Node) keepNoQuorumCopy(ctx context.Context) error {
 	since, applied := time.Now(), uint64(0)
 	for wallclock.Sleep(ctx, wallclock.Until(n.timing.ReportInterval)) {
 		if now := n.replica.position().index; n.InTouch() || now != applied {
 			since, applied = time.Now(), now
-			n.lone.Store(nil)
+			n.noQuorum.Store(nil)
 		}
-		early := time.Since(since) < max(aloneAfter, 4*n.timing.StartupTimeout)
-		if n.lone.Load() != nil || early || n.info.Witness || n.data.damaged != nil {
+		early := time.Since(since) < max(noQuorumAfter, 4*n.timing.StartupTimeout)
+		if n.noQuorum.Load() != nil || early || n.info.Witness || n.data.damaged != nil {
 			continue
 		}
-		c, err := n.copyAlone(applied)
+		c, err := n.copyForNoQuorum(applied)
 		if err != nil {
 			n.perMinute.Warn("this node cannot read its log, so it serves no reservations without a quorum",
 				"error", err, "remedy", "start nodes until a majority is running")
 			since = time.Now()
 			continue
 		}
-		if n.lone.Store(&loneCopy{c, applied}); c != nil {
+		if n.noQuorum.Store(&noQuorumCopy{c, applied}); c != nil {
 			n.logger.Warn("no quorum: this node serves reserved devices alone", "reservations", c.Len(),
 				"remedy", "start nodes until a majority is running")
 		}
@@ -62,10 +63,10 @@ func (n *Node) keepAlone(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// copyAlone applies the whole log to a copy of the state, which has been applied up to applied. It returns
-// nil if no subnet is served without a quorum. The result is never used if the node has applied more
+// copyForNoQuorum applies the whole log to a copy of the state, which has been applied up to applied. It
+// returns nil if no subnet is served without a quorum. The result is never used if the node has applied more
 // meanwhile.
-func (n *Node) copyAlone(applied uint64) (c *noquorum.Copy, err error) {
+func (n *Node) copyForNoQuorum(applied uint64) (c *noquorum.Copy, err error) {
 	// Entries before an installed snapshot may be from another history (G5).
 	snapshot, err := strconv.ParseUint(n.raft.Stats()["last_snapshot_index"], 10, 64)
 	if err != nil {

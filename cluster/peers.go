@@ -402,8 +402,8 @@ const (
 	asksMax = 64 // maximum number of Heard calls in flight; further calls are skipped
 	// askMax is the timeout for a Heard call. It is short, because a client is waiting.
 	askMax = 50 * time.Millisecond
-	// hearingMax is the maximum time by which a client's message may reach one node later than another.
-	hearingMax = 10 * time.Millisecond
+	// arrivalSkewMax is the maximum time by which a client's message may reach one node later than another.
+	arrivalSkewMax = 10 * time.Millisecond
 )
 
 // AskHeard asks other nodes whether they have received the client's message of h, and calls told with each
@@ -443,7 +443,7 @@ func (s *service) Heard(ctx context.Context, in *peerv1.HeardRequest) (*peerv1.H
 		return nil, status.Error(codes.Unimplemented, "this node does not report which messages it has received")
 	}
 	h := handledOf(in.GetExchange())
-	heard := has(h) || wallclock.Sleep(ctx, hearingMax) && has(h)
+	heard := has(h) || wallclock.Sleep(ctx, arrivalSkewMax) && has(h)
 	return &peerv1.HeardReply{Heard: heard}, nil
 }
 

@@ -58,9 +58,9 @@ type raftNode struct {
 	transport  *transport.Transport
 	leaderCh   chan bool // receives true when this node becomes leader, and false when it steps down
 	// started holds Raft for callbacks, which the library also makes during its start. It is nil until then.
-	started   atomic.Pointer[raft.Raft]
-	reloading sync.Mutex
-	rivals    rivals
+	started    atomic.Pointer[raft.Raft]
+	reloading  sync.Mutex
+	candidates candidates
 	// held is true while the timeouts are endless, so that the only voter cannot elect itself.
 	held atomic.Bool
 	// changed is the index of the latest entry since the start that changes the members. The library does not
@@ -74,7 +74,7 @@ func (r *raftNode) start(c *raft.Config, state raft.FSM, logs raft.LogStore, sta
 ) (err error) {
 	r.Raft, err = raft.NewRaft(c, state, logs, stable, snapshots, takingTurns{network, r})
 	if err == nil {
-		r.RegisterObserver(raft.NewObserver(nil, false, r.rivals.observe))
+		r.RegisterObserver(raft.NewObserver(nil, false, r.candidates.observe))
 		r.started.Store(r.Raft)
 	}
 	return err

@@ -50,7 +50,7 @@ type reporter struct {
 	fence        *startupCheck
 	rejoiner     *rejoiner
 	peers        *peers
-	leadership   *leadership
+	resigner     *resigner
 	verifier     *verifier
 	// offerIndex is the log index that this node must have applied before it makes offers. See follow.
 	offerIndex atomic.Uint64
@@ -400,7 +400,7 @@ func (r *reporter) healthOfOthers() []*peerv1.MemberHealth {
 		p, c := r.health.Peer(m.ID), r.health.Condition(m.ID)
 		h := &peerv1.MemberHealth{
 			Id: string(m.ID), Applied: p.Applied, Trouble: c.Trouble(), Voter: voters[m.ID], LastContactMillis: -1,
-			Mark: fence.ToProto(m.ID, r.fence.marks.Get(m.ID)), Answered: p.Answered, Deaf: r.leadership.deaf(m.ID),
+			Mark: fence.ToProto(m.ID, r.fence.marks.Get(m.ID)), Answered: p.Answered, Deaf: r.resigner.deaf(m.ID),
 			Split: p.Split, DiskLow: p.DiskLow, Findings: uint32(c.Findings()),
 		}
 		if !p.LastContact.IsZero() {

@@ -162,7 +162,8 @@ func (n *Node) restartRefusal(ctx context.Context, id storage.NodeID) string {
 	if st.Yields && i >= 0 {
 		site = site.Yielded(i)
 	}
-	if spared := st.Yields && i >= 0 && site.Answering&^redundancy.Only(i) != 0; st.LossesBearable < 1 && !spared {
+	if spared := st.Yields && i >= 0 && site.Answering&^redundancy.Only(i) != 0; st.LossesBearable < 1 &&
+		!spared {
 		return "the cluster cannot tolerate the loss of a node; at a quiet time, run systemctl restart port67 there"
 	}
 	if i >= 0 && site.FullDisks(0) == 0 && site.FullDisks(redundancy.Only(i)) != 0 {

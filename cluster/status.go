@@ -26,16 +26,10 @@ import (
 	"port67/storage/membership/redundancy"
 )
 
-// Status is the cluster as this node sees it.
-type Status = membership.Status
-
-// MemberStatus is one member as this node sees it.
-type MemberStatus = membership.Member
-
 // Status returns this node's view of the cluster and its members. It needs no quorum.
-func (n *Node) Status() Status {
+func (n *Node) Status() membership.Status {
 	leader, commits := n.leader.current(), n.gauge.Progress(time.Now())
-	s := Status{
+	s := membership.Status{
 		ClusterID: n.cluster, Self: n.id, Leader: leader.id,
 		Term: n.raft.CurrentTerm(), CommitIndex: n.raft.CommitIndex(), SnapshotAt: n.data.snapshots.Newest(),
 		Disk: n.data.space.seen(), CommitWait: commits.Waiting, CommitTime: commits.Usual,
@@ -47,7 +41,7 @@ func (n *Node) Status() Status {
 	}
 	s.Predecessor, s.Successor = n.former.Found()
 	s.Successor = cmp.Or(s.Successor, n.taker.Copy())
-	s.LeadsBecause, s.ServedAlone = n.mesh.Because(s.Term), n.Alone().Len()
+	s.LeadsBecause, s.ServedWithoutQuorum = n.mesh.Because(s.Term), n.NoQuorumCopy().Len()
 	count := map[storage.NodeID]int{}
 	var nodes []storage.Node
 	n.Read(func(v storage.View) {
@@ -75,7 +69,7 @@ func (n *Node) Status() Status {
 		m.Voter, m.Buckets = voters[node.ID], count[node.ID]
 		m.Apart, m.Halted = apart[node.ID], n.isHalted(node.ID)
 		n.addCondition(&m)
-		standing, _ := n.mesh.Standing(node.ID)
+		standing, _ := n.mesh.TakeOverStatus(node.ID)
 		neverHeard := standing == nil
 		if node.ID != n.id && (m.Voter && neverHeard || !m.Voter && !m.Alive && !node.Removed) {
 			s.Yields = false
@@ -113,8 +107,8 @@ func (n *Node) LogEnd() (term, index uint64) {
 	return end.Term, end.Index
 }
 
-func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) MemberStatus {
-	m := MemberStatus{Node: node, Leader: node.ID == leader.id}
+func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) membership.Member {
+	m := membership.Member{Node: node, Leader: node.ID == leader.id}
 	if node.ID == n.id {
 		m.Alive, m.Split, m.Answered = true, n.isSplit(), n.reporter.answered()
 		m.Lag, m.DiskLow = top-min(top, n.replica.position().index), n.data.space.low()
@@ -135,7 +129,7 @@ func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) Me
 
 // addCondition completes the status of a member. A member whose reports do not arrive is still alive if this
 // node has other contact with it.
-func (n *Node) addCondition(m *MemberStatus) {
+func (n *Node) addCondition(m *membership.Member) {
 	id := m.Node.ID
 	mute := id == n.id && n.Leader() != "" && n.gauge.Fails()
 	if heard := time.Since(n.mesh.Heard(id)); !m.Alive && heard < aliveMax {
@@ -185,7 +179,7 @@ func (n *Node) openJournal(most int64) {
 	}
 	var err error
 	n.journal, err = journal.Open(journal.Options{
-		Folder: n.data.folder, Max: most, Old: n.data.lastAtStart, Room: n.data.space.room,
+		Folder: n.data.folder, Max: most, Old: n.data.lastAtStart, WriteLimit: n.data.space.room,
 		Logger: n.perMinute.With("folder", n.data.folder.Dir()),
 		Present: func() (lease.Instant, bool) {
 			upper, ok := n.clusterClock.UpperBound()
@@ -316,8 +310,8 @@ func (s *service) History(_ context.Context, in *peerv1.HistoryRequest) (*peerv1
 
 // HistoryAfter reads this node's journal as it grows, for the lease log. It returns an error while the disk
 // is nearly full, because its caller writes what it reads.
-func (n *Node) HistoryAfter(p journal.Place) ([]journal.Record, journal.Place, error) {
-	if n.data.space.room() == disk.RoomNone {
+func (n *Node) HistoryAfter(p journal.Place) ([]history.Record, journal.Place, error) {
+	if n.data.space.room() == disk.WriteNothing {
 		return nil, p, errors.New("the disk of the data folder is nearly full")
 	}
 	return n.journal.After(p)

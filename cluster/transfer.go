@@ -16,7 +16,7 @@ import (
 	"port67/cluster/members"
 	"port67/cluster/mesh"
 	"port67/cluster/policy"
-	leading "port67/cluster/policy/leadership"
+	"port67/cluster/policy/leadership"
 	"port67/cluster/splitbrain"
 	"port67/cluster/trust"
 	"port67/internal/wallclock"
@@ -28,16 +28,16 @@ import (
 // Transfer hands leadership to id, or to the best other voter if id is empty.
 func (n *Node) Transfer(ctx context.Context, id storage.NodeID) error {
 	return n.peers.callLeader(ctx,
-		func() error { return n.leadership.transferHere(id) },
+		func() error { return n.resigner.transferHere(id) },
 		func(leader peerv1.PeerClient) error {
 			_, err := leader.Transfer(ctx, &peerv1.TransferRequest{Id: string(id)})
 			return err
 		})
 }
 
-// leadership ends this node's leadership. It transfers leadership to another node, or stops this node if it
+// resigner ends this node's leadership. It transfers leadership to another node, or stops this node if it
 // leads but commits nothing. All fields are constant.
-type leadership struct {
+type resigner struct {
 	*localNode
 	raft    *raftNode
 	replica *replica
@@ -51,7 +51,7 @@ type leadership struct {
 
 // stepDown asks the node id to transfer leadership if it leads. It does not use callLeader, because another
 // node may be leader by the time that the leader is found.
-func (l *leadership) stepDown(ctx context.Context, id storage.NodeID) error {
+func (l *resigner) stepDown(ctx context.Context, id storage.NodeID) error {
 	leader := l.leader.current()
 	if leader.id != id {
 		return nil
@@ -77,11 +77,11 @@ func (s *service) Transfer(_ context.Context, in *peerv1.TransferRequest) (*peer
 	if !s.n.leader.current().ready {
 		return nil, toStatus(errNotLeader)
 	}
-	return &peerv1.TransferReply{}, toStatus(s.n.leadership.transferHere(storage.NodeID(in.GetId())))
+	return &peerv1.TransferReply{}, toStatus(s.n.resigner.transferHere(storage.NodeID(in.GetId())))
 }
 
 // transferHere implements Transfer on the leader.
-func (l *leadership) transferHere(id storage.NodeID) error {
+func (l *resigner) transferHere(id storage.NodeID) error {
 	if id == l.id {
 		return nil
 	}
@@ -103,7 +103,7 @@ var errNotTakenOver = errors.New("did not take over")
 
 // insist is transfer for a caller who waits for the result. The library allows a transfer one election
 // timeout, which a short stall of either node uses up. So insist tries once more, and judges by who leads.
-func (l *leadership) insist(id storage.NodeID) error {
+func (l *resigner) insist(id storage.NodeID) error {
 	err := l.transfer(id)
 	if !errors.Is(err, errNotTakenOver) {
 		return err
@@ -118,7 +118,7 @@ func (l *leadership) insist(id storage.NodeID) error {
 }
 
 // transfer is handOver on request, to id or else to the best other voter.
-func (l *leadership) transfer(id storage.NodeID) error {
+func (l *resigner) transfer(id storage.NodeID) error {
 	to, why := l.mesh.Successors()
 	if id != "" {
 		to = []storage.NodeID{id}
@@ -130,7 +130,7 @@ func (l *leadership) transfer(id storage.NodeID) error {
 // handOver transfers leadership to the first of some voters that is fit, and returns that voter. All
 // transfers use this method, because the target must be checked first: nothing is committed during a
 // transfer, and the Raft library does not recover if the target does not answer (safety.md G15).
-func (l *leadership) handOver(why leading.Reason, to []storage.NodeID) (storage.NodeID, error) {
+func (l *resigner) handOver(why leadership.Reason, to []storage.NodeID) (storage.NodeID, error) {
 	if l.raft.State() != raft.Leader {
 		return "", errNotLeader
 	}
@@ -146,7 +146,7 @@ func (l *leadership) handOver(why leading.Reason, to []storage.NodeID) (storage.
 }
 
 // transferTo makes the library transfer leadership.
-func (l *leadership) transferTo(id storage.NodeID) error {
+func (l *resigner) transferTo(id storage.NodeID) error {
 	addr, err := l.members.ServerAddr(raft.ServerID(id))
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func (l *leadership) transferTo(id storage.NodeID) error {
 }
 
 // silence returns a phrase for an error text that says how long the node id has been silent.
-func (l *leadership) silence(id storage.NodeID) string {
+func (l *resigner) silence(id storage.NodeID) string {
 	last := l.raft.transport.Contact(raft.ServerID(id))
 	if last.IsZero() {
 		return ", and has not answered since this node started"
@@ -173,7 +173,7 @@ func (l *leadership) silence(id storage.NodeID) string {
 
 // transferTargets returns the status of the other voters. It first waits, for at most an election timeout,
 // until each of them has acknowledged this node's log again.
-func (l *leadership) transferTargets() (all []membership.Successor) {
+func (l *resigner) transferTargets() (all []membership.Successor) {
 	asked, voters := time.Now(), l.members.Voters()
 	delete(voters, l.id)
 	l.raft.transport.Refresh()
@@ -210,7 +210,7 @@ func newMesh(n *Node) *mesh.Mesh {
 		},
 		Rejected: func() { n.port.Recheck() },
 		Removed:  n.removedBy,
-		HandOver: n.leadership.handOver,
+		HandOver: n.resigner.handOver,
 		Stand:    n.inbox.Stand,
 		Stretch:  func(silence, ballot time.Duration) { n.raft.stretch(n.timing.silence()+silence, ballot) },
 	})
@@ -218,12 +218,12 @@ func newMesh(n *Node) *mesh.Mesh {
 
 // facts returns what this node knows about the leader and the members without calling them.
 func (n *Node) facts() mesh.Local {
-	l := mesh.Local{Nodes: n.members.All(), Writing: n.data.store.Stuck(), Standing: n.taker.Standing()}
+	l := mesh.Local{Nodes: n.members.All(), Writing: n.data.store.Stuck(), Standing: n.taker.TakeOverStatus()}
 	l.Leader, l.Term, l.Busy = n.Leader(), n.raft.CurrentTerm(), n.peers.busy()
-	l.Absence = n.leadership.absence.Absence()
+	l.Absence = n.resigner.absence.Absence()
 	if l.Absence.Ended && l.Absence.Term == l.Term {
 		end := n.raft.end()
-		l.Log = leading.LogEnd{Term: end.Term, Index: end.Index}
+		l.Log = leadership.LogEnd{Term: end.Term, Index: end.Index}
 	}
 	voters, records := n.members.Voters(), map[storage.NodeID]storage.Node{}
 	for id := range voters { // A voter's record may not be applied yet.
@@ -237,9 +237,9 @@ func (n *Node) facts() mesh.Local {
 		if id == n.id {
 			h.DiskLow = n.data.space.low()
 		}
-		l.Members = append(l.Members, leading.Member{
+		l.Members = append(l.Members, leadership.Member{
 			ID: id, Voter: voters[id], Witness: records[id].Witness, Drained: records[id].Drained,
-			Troubled: !n.leadership.reportedCondition(id).MayLead(), DiskLow: h.DiskLow, Applied: h.Applied,
+			Troubled: !n.resigner.reportedCondition(id).MayLead(), DiskLow: h.DiskLow, Applied: h.Applied,
 		})
 	}
 	if l.Leader == n.id {
@@ -282,7 +282,7 @@ var errStalled = errors.New("this node is the leader, but commits nothing")
 
 // watchCommits is the goroutine that stops this node if it leads a majority but commits nothing (G16).
 // Otherwise the other nodes would follow it forever.
-func (l *leadership) watchCommits(ctx context.Context) error {
+func (l *resigner) watchCommits(ctx context.Context) error {
 	var s policy.StallDetector
 	began := time.Now()
 	for wallclock.Sleep(ctx, wallclock.Until(min(l.timing.ElectionTimeout, l.timing.ReportInterval))) {
@@ -298,7 +298,7 @@ func (l *leadership) watchCommits(ctx context.Context) error {
 
 // observe returns this node's view of its own leadership. A node that has stopped serving is reported as not
 // followed, because it must keep running so that an operator can examine it.
-func (l *leadership) observe(at time.Duration) policy.Leadership {
+func (l *resigner) observe(at time.Duration) policy.Leadership {
 	voters := l.members.Voters()
 	progress := l.replica.position().index
 	for id := range voters {

@@ -55,7 +55,7 @@ func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
 				c.alike()
 				item.befall(t, c, leader, target)
 				for i := range 2 {
-					err := leader.leadership.transfer(target.id)
+					err := leader.resigner.transfer(target.id)
 					if item.says == nil && err != nil && !errors.Is(err, errNotLeader) {
 						t.Errorf("not handed over: %v", err)
 					}
@@ -93,9 +93,9 @@ func TestTransfer_SurvivesAStall(t *testing.T) {
 					time.AfterFunc(time.Millisecond, c.heal)
 					return
 				}
-				<-time.After(leader.leadership.timing.silence() + time.Millisecond)
+				<-time.After(leader.resigner.timing.silence() + time.Millisecond)
 			})
-			if err := leader.leadership.insist(others[0].id); err != nil && !errors.Is(err, errNotLeader) {
+			if err := leader.resigner.insist(others[0].id); err != nil && !errors.Is(err, errNotLeader) {
 				t.Errorf("the first call was lost: %t; not handed over: %v", lost, err)
 			}
 			eventually(t, "the chosen one leads", func() bool { return others[0].raft.State() == raft.Leader })
@@ -129,7 +129,7 @@ func TestTransfer_WhileEntriesArrive(t *testing.T) {
 				}
 			})
 			<-time.After(time.Duration(50+round) * time.Millisecond)
-			if err := leader.leadership.transfer(others[0].id); err != nil {
+			if err := leader.resigner.transfer(others[0].id); err != nil {
 				t.Errorf("round %d: %v", round, err)
 			}
 		})
@@ -206,12 +206,12 @@ func TestStandstill_ALeaderThatCommitsNothingEnds_G16(t *testing.T) {
 		defer cancel()
 		for _, s := range others {
 			go func() {
-				if err := s.leadership.watchCommits(ctx); errors.Is(err, errStalled) {
+				if err := s.resigner.watchCommits(ctx); errors.Is(err, errStalled) {
 					t.Errorf("%s ends, which does not lead: %v", s.id, err)
 				}
 			}()
 		}
-		if err := leader.leadership.watchCommits(ctx); !errors.Is(err, errStalled) {
+		if err := leader.resigner.watchCommits(ctx); !errors.Is(err, errStalled) {
 			t.Fatalf("%v, want to hear that it commits nothing", err)
 		}
 		leader.end()

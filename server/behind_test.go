@@ -28,7 +28,7 @@ import (
 // test decides when committed entries are applied to that copy.
 type behind struct {
 	*site
-	ahead   *storagetest.Alone
+	ahead   *storagetest.NoQuorum
 	waiting []storage.Entry
 }
 

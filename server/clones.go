@@ -125,12 +125,12 @@ func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion
 	// Clones that have a lease each, for example through a reservation, share no address.
 	apart := slices.ContainsFunc(bound, func(o lease.Lease) bool { return o.CHAddr != l.CHAddr })
 	_, proved := l.Rival(now)
-	if proved || apart || x.Span > max(unleasedSpan, time.Duration(l.Told)*time.Second) {
+	if proved || apart || x.Span > max(unleasedSpan, time.Duration(l.AckedTime)*time.Second) {
 		return
 	}
 	other := now - lease.Instant(x.Silent/time.Second)
 	seen := storage.SharedAddress{
-		Addr: l.Addr, Until: other.Add(l.Told),
+		Addr: l.Addr, Until: other.Add(l.AckedTime),
 		Machines: [2]storage.Sharer{sharer(client, x.Station, now), sharer(client, x.Other, other)},
 	}
 	if l.Addr.IsValid() {

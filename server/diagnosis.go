@@ -24,7 +24,7 @@ type record struct {
 	roles    roles // at that time
 	exchange dhcp.Exchange
 	turn     turn.Verdict      // of the first decision
-	lone     lonePeers         // if the node had no quorum at the first decision
+	noQuorum noQuorumPeers     // if the node had no quorum at the first decision
 	result   storage.Result    // on which the reply is based
 	given    [2]lastseen.Lease // in the reply
 	bootFile bool              // the reply names a boot file
@@ -58,7 +58,7 @@ func (s *diagnosis) observe4(b *buffers4) {
 	s.remember4(b)
 	r := s.notePath(&b.record)
 	s.waiting.Read4(&r, q, d)
-	s.noteRival(&b.record, d.Path.Link, accepts4(q))
+	s.noteServedElsewhere(&b.record, d.Path.Link, accepts4(q))
 	s.noteOmitted(b)
 	s.overhearNamed(b)
 }
@@ -71,7 +71,7 @@ func (s *diagnosis) observe6(b *buffers6) {
 	s.remember6(b)
 	r := s.notePath(&b.record)
 	s.waiting.Read6(&r, q, d, b.noPrefix)
-	s.noteRival(&b.record, d.Path.Link, q.Type == dhcp6.Request)
+	s.noteServedElsewhere(&b.record, d.Path.Link, q.Type == dhcp6.Request)
 }
 
 // notePath records the reply for its path, and returns the record for the table of waiting devices.

@@ -31,10 +31,10 @@ const (
 	sweepEvery = time.Second
 )
 
-// rivalSigns notices that other members grant new leases while this node has no quorum, because they are the
-// majority or have taken over. The sign is a client that this node could not serve, that then accepts an
+// servedElsewhere notices that other members grant new leases while this node has no quorum, because they are
+// the majority or have taken over. The sign is a client that this node could not serve, that then accepts an
 // offer of the cluster, and that does not ask again.
-type rivalSigns struct {
+type servedElsewhere struct {
 	used atomic.Bool // the maps exist
 
 	mu      sync.Mutex
@@ -55,14 +55,15 @@ func accepts4(q *dhcp4.Query) bool {
 	return names && q.Type == dhcp4.Request
 }
 
-// noteRival records the end of an exchange on link. accepts is true if the message accepts an offer.
-func (s *diagnosis) noteRival(ended *record, link string, accepts bool) {
+// noteServedElsewhere records the end of an exchange on link. accepts is true if the message accepts an
+// offer.
+func (s *diagnosis) noteServedElsewhere(ended *record, link string, accepts bool) {
 	client, at := ended.exchange.Client, ended.in.Heard
 	o := ended.outcome
 	if o == outcome.NewIdentity { // This client is turned away for lack of a quorum, too.
 		o = outcome.OutOfTouch
 	}
-	r := s.rival
+	r := s.elsewhere
 	if o != outcome.OutOfTouch && !r.used.Load() {
 		return
 	}
@@ -95,7 +96,7 @@ func (s *diagnosis) noteRival(ended *record, link string, accepts bool) {
 }
 
 // turnAway begins to watch a client, if there is room.
-func (r *rivalSigns) turnAway(client uint64, link string, at time.Time) {
+func (r *servedElsewhere) turnAway(client uint64, link string, at time.Time) {
 	if !r.used.Swap(true) {
 		r.clients = map[uint64]turnedAway{}
 		r.links = map[string]time.Time{}
@@ -107,7 +108,7 @@ func (r *rivalSigns) turnAway(client uint64, link string, at time.Time) {
 
 // sweep turns each client that has accepted an offer, and has not asked again in time, into a sign for its
 // link. It forgets the clients that have accepted none.
-func (r *rivalSigns) sweep(now time.Time) {
+func (r *servedElsewhere) sweep(now time.Time) {
 	// Exchanges end out of order, so only a much earlier time means that the clock was set back.
 	if since := now.Sub(r.swept); since < sweepEvery && since > -turnedAwayFor {
 		return
@@ -129,7 +130,7 @@ func (r *rivalSigns) sweep(now time.Time) {
 }
 
 // serves reports whether a sign counts for link.
-func (r *rivalSigns) serves(link string, now time.Time) bool {
+func (r *servedElsewhere) serves(link string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sweep(now)
@@ -139,7 +140,7 @@ func (r *rivalSigns) serves(link string, now time.Time) bool {
 // ServedElsewhere reports whether new clients have evidently got addresses from another member since this
 // node last had a quorum.
 func (s *Server) ServedElsewhere() bool {
-	r := s.rival
+	r := s.elsewhere
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.clients {
@@ -150,28 +151,28 @@ func (s *Server) ServedElsewhere() bool {
 	return len(r.links) > 0
 }
 
-// lonePeers is what a node without a quorum knows about the other nodes during one exchange.
-type lonePeers struct {
+// noQuorumPeers is what a node without a quorum knows about the other nodes during one exchange.
+type noQuorumPeers struct {
 	*exchange.Peers
-	rival    *rivalSigns
-	heard    time.Time
-	previous turn.Previous // Peers replaces it with the current message after the first decision.
+	elsewhere *servedElsewhere
+	heard     time.Time
+	previous  turn.Previous // Peers replaces it with the current message after the first decision.
 }
 
 // peersWithoutQuorum returns the Peers for a decision of a node without a quorum. waited is false for the
 // first decision of the exchange.
 func (s *Server) peersWithoutQuorum(r *record, waited bool) dhcp.Peers {
 	if !waited {
-		r.lone = lonePeers{s.peers, s.rival, r.in.Heard, s.peers.Previous(r.exchange)}
+		r.noQuorum = noQuorumPeers{s.peers, s.elsewhere, r.in.Heard, s.peers.Previous(r.exchange)}
 	}
-	if r.lone.Peers == nil { // The quorum was lost during the wait.
+	if r.noQuorum.Peers == nil { // The quorum was lost during the wait.
 		return s.peers
 	}
-	return &r.lone
+	return &r.noQuorum
 }
 
 // Previous implements turn.Memory.
-func (p *lonePeers) Previous(dhcp.Exchange) turn.Previous { return p.previous }
+func (p *noQuorumPeers) Previous(dhcp.Exchange) turn.Previous { return p.previous }
 
 // ServedElsewhere implements turn.Signs.
-func (p *lonePeers) ServedElsewhere(link string) bool { return p.rival.serves(link, p.heard) }
+func (p *noQuorumPeers) ServedElsewhere(link string) bool { return p.elsewhere.serves(link, p.heard) }

@@ -48,13 +48,13 @@ func TestServedElsewhere_P1(t *testing.T) {
 		s := New(Options{Timekeeper: q})
 		for _, m := range c.messages {
 			at = at.Add(m.after)
-			s.noteRival(endOf(67, m.ends, at), "floor", m.accepts)
+			s.noteServedElsewhere(endOf(67, m.ends, at), "floor", m.accepts)
 		}
 		if got := s.ServedElsewhere(); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 		q.has = true
-		if s.noteRival(endOf(68, outcome.Offered, at), "floor", false); s.ServedElsewhere() {
+		if s.noteServedElsewhere(endOf(68, outcome.Offered, at), "floor", false); s.ServedElsewhere() {
 			t.Errorf("%s: the sign outlasts the return of the quorum", name)
 		}
 	}
@@ -68,13 +68,13 @@ func TestServedElsewhere_OnEveryLinkOfALargeSite(t *testing.T) {
 	began := time.Unix(1e9, 0)
 	heard := func(boot int) time.Time { return began.Add(time.Duration(boot) * time.Second / bootsPerSecond) }
 	for boot := range links + waitingBoots {
-		s.noteRival(endOf(uint64(boot), outcome.OutOfTouch, heard(boot)), fmt.Sprint(boot), false)
+		s.noteServedElsewhere(endOf(uint64(boot), outcome.OutOfTouch, heard(boot)), fmt.Sprint(boot), false)
 		if ended := boot - waitingBoots; ended >= 0 {
-			s.noteRival(endOf(uint64(ended), outcome.NoQuorum, heard(ended)), fmt.Sprint(ended), true)
+			s.noteServedElsewhere(endOf(uint64(ended), outcome.NoQuorum, heard(ended)), fmt.Sprint(ended), true)
 		}
 	}
 	for link := range links {
-		if !s.rival.serves(fmt.Sprint(link), began.Add(time.Minute)) {
+		if !s.elsewhere.serves(fmt.Sprint(link), began.Add(time.Minute)) {
 			t.Fatalf("link %d has no sign", link)
 		}
 	}

@@ -34,8 +34,8 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explain.Explanation
 	b := &buffers4{record: record{in: in}, query: x.Query}
 	x.Outcome, x.Err = double.exchange4(ctx, b)
 	x.Outcome, x.Turn, x.Dropped = s.blameRecovery4(b, x.Outcome), b.turn, b.omitted
-	if b.loneCopy != nil {
-		x.Look(b.loneCopy.View(), key)
+	if b.noQuorumCopy != nil {
+		x.Look(b.noQuorumCopy.View(), key)
 	} else {
 		s.reader.Read(func(v storage.View) { x.Look(v, key) })
 	}
@@ -51,8 +51,8 @@ func (s *Server) double(x *explain.Explanation, of dhcp.Exchange) *Server {
 		MessagesMax: 1, WatchedMax: 1, // Tables for many messages would take most of the time.
 	})
 	double.trace, double.classes, double.balancer = &x.Trace, s.classes, s.balancer
-	double.lone, double.loneClasses = s.lone, s.loneClasses
-	double.rival = s.rival
+	double.noQuorum, double.noQuorumClasses = s.noQuorum, s.noQuorumClasses
+	double.elsewhere = s.elsewhere
 	double.offers, double.peers, double.probes = s.offers.Copy(), s.peers.Copy(of, r), s.probes.copied(r, r)
 	return double
 }

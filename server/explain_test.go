@@ -60,7 +60,7 @@ func foretoldOptions(x *explain.Explanation, sent []byte) []string {
 		case o.Sent:
 			n++
 			d := x.Config.Config.Definitions()
-			plain := config.ValueWords(d, config.Option{Code: o.Code, Data: data})
+			plain := config.FormatValue(d, config.Option{Code: o.Code, Data: data})
 			if o.Value != plain && !strings.Contains(o.Value, ": ") { // Sub-options have their own format.
 				wrong = append(wrong, fmt.Sprintf("option %d: %s, sent %s", o.Code, o.Value, plain))
 			}
@@ -194,7 +194,7 @@ func randomWords(r *rand.Rand) []string {
 	return words
 }
 
-// holderWords returns a renewal or a RELEASE of a client with a lease. If there is no such client, it returns
+// describeHolder returns a renewal or a RELEASE of a client with a lease. If there is no such client, it returns
 // the argument otherwise.
 func holderWords(r *rand.Rand, s *scene, otherwise []string) []string {
 	var bound []lease.Lease

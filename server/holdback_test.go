@@ -41,16 +41,16 @@ const (
 	selects  = "REQUEST xid=13 ip=10.67.0.200 sid=10.67.0.67"
 )
 
-// loneScene is a scene in which client 1 has its address, and the node then loses its peers.
-type loneScene struct {
+// noQuorumScene is a scene in which client 1 has its address, and the node then loses its peers.
+type noQuorumScene struct {
 	*scene
 	copy *noquorum.Copy
 }
 
-func newLoneScene(t *testing.T, text string) *loneScene {
-	s := &loneScene{scene: newScene(t, "dhcp.yaml", []byte(text))}
+func newNoQuorumScene(t *testing.T, text string) *noQuorumScene {
+	s := &noQuorumScene{scene: newScene(t, "dhcp.yaml", []byte(text))}
 	s.unexplained = true
-	s.server.lone = s
+	s.server.noQuorum = s
 	if s.answer(seeksOne) == "none" || s.answer(selects) == "none" {
 		t.Fatalf("client 1 gets no lease: %v", s.ended)
 	}
@@ -60,11 +60,11 @@ func newLoneScene(t *testing.T, text string) *loneScene {
 	return s
 }
 
-func (s *loneScene) Alone() *noquorum.Copy    { return s.copy }
-func (s *loneScene) GrantedAlone(lease.Lease) {}
+func (s *noQuorumScene) NoQuorumCopy() *noquorum.Copy     { return s.copy }
+func (s *noQuorumScene) GrantedWithoutQuorum(lease.Lease) {}
 
 // answer delivers a message, and returns the type of the reply, or "none".
-func (s *loneScene) answer(line string) string {
+func (s *noQuorumScene) answer(line string) string {
 	s.hear(strings.Fields(line))
 	if s.sent == nil {
 		return "none"
@@ -73,13 +73,13 @@ func (s *loneScene) answer(line string) string {
 }
 
 // overhear lets a new client accept an offer of node n2. via is empty for the node's own link.
-func (s *loneScene) overhear(client int, via string) {
+func (s *noQuorumScene) overhear(client int, via string) {
 	s.answer(fmt.Sprint("DISCOVER xid=1 client=", client, via))
 	s.answer(fmt.Sprint("REQUEST xid=1 sid=10.67.0.3 ip=10.67.0.120 client=", client, via))
 }
 
 // attempts sends the messages with a pause before each, and returns the types of the replies.
-func (s *loneScene) attempts(pause time.Duration, lines ...string) string {
+func (s *noQuorumScene) attempts(pause time.Duration, lines ...string) string {
 	var replies []string
 	for _, line := range lines {
 		s.pass(pause)
@@ -106,7 +106,7 @@ func TestServe4_P10_ASignHoldsBackShortAnswers(t *testing.T) {
 		"it is chosen":        {seconds, []string{"REQUEST ip=10.67.0.200 sid=10.67.0.2"}, "ACK", "ACK"},
 	} {
 		for sign, want := range map[bool]string{false: c.without, true: c.with} {
-			s := newLoneScene(t, twoFloors)
+			s := newNoQuorumScene(t, twoFloors)
 			if sign {
 				s.overhear(2, "")
 			}
@@ -121,21 +121,21 @@ func TestServe4_P10_ASignHoldsBackShortAnswers(t *testing.T) {
 func TestServe4_P10_WhenASignCounts(t *testing.T) {
 	long := strings.Replace(twoFloors, "1h", "8h", 1)
 	for name, c := range map[string]struct {
-		story func(s *loneScene)
+		story func(s *noQuorumScene)
 		want  string
 	}{
-		"after 20 s":      {func(s *loneScene) { s.overhear(2, ""); s.pass(20 * time.Second) }, "none"},
-		"not sooner":      {func(s *loneScene) { s.overhear(2, ""); s.pass(18 * time.Second) }, "ACK"},
-		"for an hour":     {func(s *loneScene) { s.overhear(2, ""); s.pass(59 * time.Minute) }, "none"},
-		"not longer":      {func(s *loneScene) { s.overhear(2, ""); s.pass(time.Hour) }, "ACK"},
-		"not for another": {func(s *loneScene) { s.overhear(2, " giaddr=10.68.0.1"); s.pass(time.Minute) }, "ACK"},
-		"the same client gives a new one": {func(s *loneScene) {
+		"after 20 s":      {func(s *noQuorumScene) { s.overhear(2, ""); s.pass(20 * time.Second) }, "none"},
+		"not sooner":      {func(s *noQuorumScene) { s.overhear(2, ""); s.pass(18 * time.Second) }, "ACK"},
+		"for an hour":     {func(s *noQuorumScene) { s.overhear(2, ""); s.pass(59 * time.Minute) }, "none"},
+		"not longer":      {func(s *noQuorumScene) { s.overhear(2, ""); s.pass(time.Hour) }, "ACK"},
+		"not for another": {func(s *noQuorumScene) { s.overhear(2, " giaddr=10.68.0.1"); s.pass(time.Minute) }, "ACK"},
+		"the same client gives a new one": {func(s *noQuorumScene) {
 			for range 3 {
 				s.overhear(2, "")
 				s.pass(40 * time.Minute)
 			}
 		}, "none"},
-		"not after a quorum": {func(s *loneScene) {
+		"not after a quorum": {func(s *noQuorumScene) {
 			s.overhear(2, "")
 			s.pass(time.Minute)
 			s.touch = true
@@ -143,7 +143,7 @@ func TestServe4_P10_WhenASignCounts(t *testing.T) {
 			s.touch = false
 		}, "ACK"},
 	} {
-		s := newLoneScene(t, long)
+		s := newNoQuorumScene(t, long)
 		s.pass(5 * time.Hour)
 		c.story(s)
 		if got := s.answer(renews); got != c.want {
@@ -153,7 +153,7 @@ func TestServe4_P10_WhenASignCounts(t *testing.T) {
 }
 
 func TestServe4_P10_ASignHoldsBackNoLongAnswer(t *testing.T) {
-	s := newLoneScene(t, twoFloors)
+	s := newNoQuorumScene(t, twoFloors)
 	s.overhear(2, "")
 	if got := s.attempts(9*time.Minute, renews, rebinds, seeksOne, renews); got != "ACK ACK none none" {
 		t.Errorf("got %q, want answers only in the first half of the booking", got)
@@ -165,7 +165,7 @@ func TestServe4_P10_ASignHoldsBackNoLongAnswer(t *testing.T) {
 
 // The device has booted from this node, and so rebinds long before a usual lease would be renewed.
 func TestServe4_P10_ARebindDoesNotRepeatABoot(t *testing.T) {
-	s := newLoneScene(t, withoutQuorum("1h", "10m"))
+	s := newNoQuorumScene(t, withoutQuorum("1h", "10m"))
 	s.pass(2 * time.Hour)
 	s.overhear(2, "")
 	if got := s.attempts(4*time.Second, seeksOne, seeksOne, selects, selects); got != "none OFFER ACK ACK" {
@@ -181,7 +181,7 @@ func TestServe4_P10_ARebindDoesNotRepeatABoot(t *testing.T) {
 // Without the flag of RFC 5010, a renewal through a relay agent looks like a rebind. The majority answers
 // each.
 func TestServe4_P10_TheNextRelayedRenewalIsNoRepeat(t *testing.T) {
-	s := newLoneScene(t, twoFloors)
+	s := newNoQuorumScene(t, twoFloors)
 	s.pass(10 * time.Minute)
 	s.overhear(2, "")
 	const relayed = "REQUEST xid=20 ciaddr=10.67.0.200 giaddr=10.67.0.1"
@@ -191,7 +191,7 @@ func TestServe4_P10_TheNextRelayedRenewalIsNoRepeat(t *testing.T) {
 	}
 }
 
-func (s *loneScene) explainedOutcome(line string) outcome.Outcome {
+func (s *noQuorumScene) explainedOutcome(line string) outcome.Outcome {
 	payload, in := parseScript(s.t, strings.Fields(line))
 	return s.server.Explain4(s.t.Context(), Datagram{Payload: payload, Ingress: in, Heard: s.clock.now}).Outcome
 }
@@ -215,7 +215,7 @@ func TestServe4_P10_ASignSendsReservedDevicesToTheMajority(t *testing.T) {
 		{"4m", "10m", time.Minute, "ACK ACK ACK"},       // It would not even rebind.
 		{"8h", "9m", 19 * time.Minute, "none none ACK"}, // The client still has the long lease of the majority.
 	} {
-		s := newLoneScene(t, withoutQuorum(c.usual, c.alone))
+		s := newNoQuorumScene(t, withoutQuorum(c.usual, c.alone))
 		s.pass(9 * time.Hour)
 		if s.answer(renews); s.ended != outcome.ServedAlone {
 			t.Fatalf("%+v: without a sign, the renewal ends as %v", c, s.ended)
@@ -243,7 +243,7 @@ func TestServe4_P10_AShortenedLeaseLeavesTimeToRebind(t *testing.T) {
 		{withoutQuorum("1h", "10m"), 2 * time.Hour, []uint32{300, 480, 600}},
 		{withoutQuorum("8m", "10m"), 2 * time.Hour, []uint32{240, 420, 480}}, // The usual lease keeps its timers.
 	} {
-		s := newLoneScene(t, c.text)
+		s := newNoQuorumScene(t, c.text)
 		s.pass(c.passed)
 		s.answer(renews)
 		ack, err := dhcpv4.FromBytes(s.sent)
@@ -269,17 +269,17 @@ func (leaderless) Propose(context.Context, storage.Command) (storage.Result, err
 	return storage.Result{}, storage.ErrNoLeader
 }
 
-// loneSite6 is a site6 on which client 1 has one lease, and whose node then loses its peers.
-type loneSite6 struct {
+// noQuorumSite6 is a site6 on which client 1 has one lease, and whose node then loses its peers.
+type noQuorumSite6 struct {
 	*site6
 	clock    *stubClock
 	ia       dhcpv6.Option // with the lease
 	serverID dhcpv6.Option
 }
 
-// newLoneSite6 returns a site on which booked is left of the booking of an IA of one kind.
-func newLoneSite6(t *testing.T, kind func(byte, ...string) dhcpv6.Option, booked time.Duration) *loneSite6 {
-	s := &loneSite6{site6: newSite6(t, "unicast: answer"+floor6)}
+// newNoQuorumSite6 returns a site on which booked is left of the booking of an IA of one kind.
+func newNoQuorumSite6(t *testing.T, kind func(byte, ...string) dhcpv6.Option, booked time.Duration) *noQuorumSite6 {
+	s := &noQuorumSite6{site6: newSite6(t, "unicast: answer"+floor6)}
 	had, serverID := s.bind(1, kind(1))
 	s.ia = kind(1, had...)
 	s.serverID = serverID
@@ -294,7 +294,7 @@ func newLoneSite6(t *testing.T, kind func(byte, ...string) dhcpv6.Option, booked
 
 // attempts sends messages of a client with a pause before each. It returns + for each reply, and - for
 // silence.
-func (s *loneSite6) attempts(client byte, pause time.Duration, kinds ...dhcpv6.MessageType) (replies string) {
+func (s *noQuorumSite6) attempts(client byte, pause time.Duration, kinds ...dhcpv6.MessageType) (replies string) {
 	for _, kind := range kinds {
 		m := message(kind, client, s.ia)
 		if kind == dhcpv6.MessageTypeRenew || kind == dhcpv6.MessageTypeRequest {
@@ -331,7 +331,7 @@ func TestServe6_P10_ASignHoldsBackShortAnswers(t *testing.T) {
 	} {
 		for kind, ia := range map[string]func(byte, ...string) dhcpv6.Option{"address": na, "prefix": pd} {
 			for sign, want := range map[bool]string{false: c.without, true: c.with} {
-				s := newLoneSite6(t, ia, c.booked)
+				s := newNoQuorumSite6(t, ia, c.booked)
 				if sign {
 					s.attempts(2, 0, solicit, request)
 				}

@@ -140,7 +140,7 @@ func (s *kindSite) say4(n byte, line string) string {
 	case dhcp4.ACK:
 		l, _ := storage.ViewOf(s.alone.State).Lease(a)
 		clear(s.uses[n]) // A DHCPv4 client has one address.
-		s.note(n, a.String(), time.Duration(l.Told)*time.Second)
+		s.note(n, a.String(), time.Duration(l.AckedTime)*time.Second)
 		return a.String()
 	}
 	return ""

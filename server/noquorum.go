@@ -6,28 +6,28 @@ import (
 	"port67/storage/noquorum"
 )
 
-// loneNode is the port of a Server for reservations that are served without a quorum.
-type loneNode interface {
-	// Alone returns what the node serves now without a quorum, or nil.
-	Alone() *noquorum.Copy
-	// GrantedAlone is told of each such lease. It must not block.
-	GrantedAlone(lease.Lease)
+// noQuorumNode is the port of a Server for reservations that are served without a quorum.
+type noQuorumNode interface {
+	// NoQuorumCopy returns what the node serves now without a quorum, or nil.
+	NoQuorumCopy() *noquorum.Copy
+	// GrantedWithoutQuorum is told of each such lease. It must not block.
+	GrantedWithoutQuorum(lease.Lease)
 }
 
-// decideAlone replaces the decision of a node without a quorum if the client is served alone, or if neither
-// decision has an answer: after a restart, the state that the node has applied is old or empty.
-func (s *Server) decideAlone(b *buffers4) {
-	if s.lone == nil || b.query.Type != dhcp4.Discover && b.query.Type != dhcp4.Request {
+// decideWithoutQuorum replaces the decision of a node without a quorum if the client is served alone, or if
+// neither decision has an answer: after a restart, the state that the node has applied is old or empty.
+func (s *Server) decideWithoutQuorum(b *buffers4) {
+	if s.noQuorum == nil || b.query.Type != dhcp4.Discover && b.query.Type != dhcp4.Request {
 		return
 	}
 	self, usual := b.self, &b.decision
-	if self.Alone, self.Trace = s.lone.Alone(), nil; self.Alone == nil {
+	if self.NoQuorumCopy, self.Trace = s.noQuorum.NoQuorumCopy(), nil; self.NoQuorumCopy == nil {
 		return
 	}
-	v := self.Alone.View()
-	classes, ready := s.loneClasses.of(v.Config())
-	for ; !ready; classes, ready = s.loneClasses.of(v.Config()) {
-		s.loneClasses.compile(v.Config())
+	v := self.NoQuorumCopy.View()
+	classes, ready := s.noQuorumClasses.of(v.Config())
+	for ; !ready; classes, ready = s.noQuorumClasses.of(v.Config()) {
+		s.noQuorumClasses.compile(v.Config())
 	}
 	self.Classes = classes
 	d := dhcp4.Decide(v, &b.query, &b.in.Ingress, &self)
@@ -38,11 +38,11 @@ func (s *Server) decideAlone(b *buffers4) {
 		d = dhcp4.Decide(v, &b.query, &b.in.Ingress, &self)
 	}
 	mine, booked := &d.Answer.Result, &usual.Answer.Result
-	if d.Answer.Alone && booked.Lease.Addr == mine.Lease.Addr { // The rest of a booking may be longer.
-		mine.Told = max(mine.Told, booked.Told)
-		mine.Lease.Told = mine.Told
+	if d.Answer.WithoutQuorum && booked.Lease.Addr == mine.Lease.Addr { // The rest of a booking may be longer.
+		mine.AckedTime = max(mine.AckedTime, booked.AckedTime)
+		mine.Lease.AckedTime = mine.AckedTime
 	}
 	if b.decision = d; s.trace != nil {
-		b.loneCopy = self.Alone
+		b.noQuorumCopy = self.NoQuorumCopy
 	}
 }

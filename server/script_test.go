@@ -87,7 +87,7 @@ func play(t *testing.T, file string) {
 // scene is node n1 of three, with a replicated state but without a cluster. It implements all ports of its
 // Server.
 type scene struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	t      testing.TB
 	server *Server
 	clock  *stubClock
@@ -121,12 +121,12 @@ func newScene(t testing.TB, file string, yaml []byte) *scene {
 		t.Fatalf("%s: %v", file, problems)
 	}
 	s := &scene{
-		t: t, Alone: storagetest.New(), clock: &stubClock{now: time.Unix(1_000_000, 0)},
+		t: t, NoQuorum: storagetest.New(), clock: &stubClock{now: time.Unix(1_000_000, 0)},
 		touch: true, anchor: true, squatters: map[netip.Addr]string{},
 	}
 	s.clock.meanwhile = s.wait
 	s.restart()
-	if err := found(s.Alone); err != nil {
+	if err := found(s.NoQuorum); err != nil {
 		t.Fatal(err)
 	}
 	s.buckets([]string{"n1"})
@@ -149,7 +149,7 @@ func (s *scene) restart() {
 const fewMessages = 4096
 
 // found creates the cluster of three nodes that these tests use.
-func found(a *storagetest.Alone) error {
+func found(a *storagetest.NoQuorum) error {
 	return a.Found("test", storagetest.Member("n1", "10.67.0.2"), storagetest.Member("n2", "10.67.0.3"),
 		storagetest.Member("n3", "10.67.0.4"))
 }

@@ -43,16 +43,16 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 type buffers4 struct {
 	record
 	query    dhcp4.Query
-	self     dhcp4.Self
+	self     dhcp4.NodeFacts
 	decision dhcp4.Decision
-	room     dhcp4.Room
+	room     dhcp4.Scratch
 	payload  []byte  // of the reply
 	omitted  []uint8 // the options for which a reply of at most maxSize octets had no room
 	maxSize  int
 
-	otherAgent netip.Addr     // result of overrideTable.namedBy
-	onlyCopy   bool           // as in dhcp4.Self
-	loneCopy   *noquorum.Copy // in a dry run, the copy on which the decision is based; nil for the node's state
+	otherAgent   netip.Addr     // result of overrideTable.namedBy
+	onlyCopy     bool           // as in dhcp4.NodeFacts
+	noQuorumCopy *noquorum.Copy // in a dry run, the copy that has decided; nil for the node's state
 }
 
 // exchange4 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
@@ -117,7 +117,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 // if this node has already waited for the nodes ahead of it.
 func (s *Server) decide4(b *buffers4, waited bool) {
 	self := &b.self
-	*self = dhcp4.Self{
+	*self = dhcp4.NodeFacts{
 		Node:       s.self,
 		Exchange:   b.exchange,
 		InTouch:    s.time.InTouch(),
@@ -144,7 +144,7 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 		self.Offers = offers
 		s.look(b, offers)
 		if !self.InTouch {
-			s.decideAlone(b)
+			s.decideWithoutQuorum(b)
 		}
 		offers.Return()
 		client := exchange.Client{Key: d.Holder, Link: d.Path.Link}
@@ -193,7 +193,7 @@ func (s *Server) limitStranger(b *buffers4) outcome.Outcome {
 // will have. With an error, the exchange ends here in the returned outcome.
 func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result, outcome.Outcome, error) {
 	if d.Proposal.Command == nil {
-		if d.Answer.Alone {
+		if d.Answer.WithoutQuorum {
 			return d.Answer.Result, outcome.ServedAlone, nil
 		}
 		if d.Answer.Booked {
@@ -241,7 +241,7 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 			return outcome.SendFailed, err
 		}
 		o = outcomeOfReply(query, d, &m, o)
-		b.given[0] = given4(&m, result.Told)
+		b.given[0] = given4(&m, result.AckedTime)
 		b.bootFile = namesBootFile4(&m)
 	}
 	var offered netip.Addr
@@ -249,7 +249,7 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 	case o == outcome.Offered:
 		offered = m.YIAddr
 	case o == outcome.ServedAlone && s.trace == nil:
-		s.lone.GrantedAlone(result.Lease)
+		s.noQuorum.GrantedWithoutQuorum(result.Lease)
 	case o == outcome.Acknowledged && !d.Private:
 		s.OfferedElsewhere(b.exchange, netip.Addr{}) // The client no longer needs the offers of other nodes.
 	}

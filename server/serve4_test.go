@@ -30,7 +30,7 @@ import (
 // transaction.
 type site struct {
 	mu      sync.RWMutex
-	alone   *storagetest.Alone
+	alone   *storagetest.NoQuorum
 	replies map[uint32][]byte
 
 	ignored, omitted, classErrors, cloned, timers atomic.Int64

@@ -42,7 +42,7 @@ func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 type buffers6 struct {
 	record
 	query    dhcp6.Query
-	self     dhcp6.Self
+	self     dhcp6.NodeFacts
 	decision dhcp6.Decision
 	payload  []byte          // of the reply
 	noPrefix outcome.Outcome // as in dhcp6.ReplyResult
@@ -110,7 +110,7 @@ func (s *Server) limitStranger6(b *buffers6) outcome.Outcome {
 // true if this node has already waited for the nodes ahead of it. offerOnly forbids a rapid commit.
 func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	self := &b.self
-	*self = dhcp6.Self{
+	*self = dhcp6.NodeFacts{
 		Node: s.self, Exchange: b.exchange, InTouch: s.time.InTouch(), Leader: s.time.Leader(),
 		Waited: waited, CannotBoot: s.cannotBoot(), Peers: s.peers, OfferOnly: offerOnly,
 	}
@@ -175,7 +175,7 @@ func (s *Server) commit6(ctx context.Context, b *buffers6) (*storage.Result, out
 	for i := range d.IAs {
 		a := &d.IAs[i]
 		client := exchange.Client{Key: a.Key, Link: d.Path.Link}
-		for _, r := range a.Told(&b.result) {
+		for _, r := range a.PartOf(&b.result) {
 			switch {
 			case r.Refusal != storage.Granted || !r.Lease.Addr.IsValid():
 			case d.Reply == dhcp6.Advertise:

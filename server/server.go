@@ -167,8 +167,8 @@ type Options struct {
 	Broadcasts broadcastTable
 	// Boot tells whether the node can serve its boot files. If not, it answers firmware last. It may be nil.
 	Boot interface{ Broken() bool }
-	// Alone provides the reservations that are served without a quorum. If it is nil, none are.
-	Alone loneNode
+	// NoQuorum provides the reservations that are served without a quorum. If it is nil, none are.
+	NoQuorum noQuorumNode
 
 	OffersMax    int // addresses on offer at once; 65 536
 	ExchangesMax int // exchanges under way at once; 16 384
@@ -184,22 +184,22 @@ type Server struct {
 	*common
 	diagnosis
 
-	trace       *dhcp4.Trace // records how decisions are made; nil except in a dry run
-	buffers     sync.Pool    // of *buffers4
-	buffers6    sync.Pool    // of *buffers6
-	inProgress  *exchange.InProgress
-	classes     *classes
-	lone        loneNode
-	loneClasses *classes // of the configuration in lone
-	limits      *exchange.Limits
-	topSenders  exchange.TopSenders
-	probes      *probeCache
-	scan        leaseScan
-	standby     standby
-	backlog     exchange.Backlog
-	balancer    *exchange.Balancer
-	pauses      delivery.Pauses
-	canHandOver atomic.Bool // dhcp.CanHandOver at the last decision
+	trace           *dhcp4.Trace // records how decisions are made; nil except in a dry run
+	buffers         sync.Pool    // of *buffers4
+	buffers6        sync.Pool    // of *buffers6
+	inProgress      *exchange.InProgress
+	classes         *classes
+	noQuorum        noQuorumNode
+	noQuorumClasses *classes // of the configuration in lone
+	limits          *exchange.Limits
+	topSenders      exchange.TopSenders
+	probes          *probeCache
+	scan            leaseScan
+	standby         standby
+	backlog         exchange.Backlog
+	balancer        *exchange.Balancer
+	pauses          delivery.Pauses
+	canHandOver     atomic.Bool // dhcp.CanHandOver at the last decision
 }
 
 // common holds the ports of a Server, and the tables of the steps that diagnosis also reads.
@@ -221,7 +221,7 @@ type common struct {
 
 	offers    *exchange.Offers
 	peers     *exchange.Peers
-	rival     *rivalSigns
+	elsewhere *servedElsewhere
 	overrides overrideTable
 	warnings  ratelog.Limiter
 }
@@ -242,9 +242,9 @@ func New(o Options) *Server {
 		self: o.Self, cluster: o.Cluster, reader: o.Reader, proposer: o.Proposer, time: o.Timekeeper,
 		notifier: o.Notifier, sender: o.Sender, sender6: o.Sender6, turns: o.Turns, observer: o.Observer,
 		clock: o.Clock, log: o.Logger, changes: o.Changes, boot: o.Boot,
-		offers: exchange.NewOffers(limit(o.OffersMax, 65_536)),
-		peers:  exchange.NewPeers(limit(o.MessagesMax, 65_536), o.Clock),
-		rival:  &rivalSigns{},
+		offers:    exchange.NewOffers(limit(o.OffersMax, 65_536)),
+		peers:     exchange.NewPeers(limit(o.MessagesMax, 65_536), o.Clock),
+		elsewhere: &servedElsewhere{},
 	}
 	s := &Server{
 		common: c,
@@ -265,7 +265,7 @@ func New(o Options) *Server {
 		balancer: exchange.NewBalancer(o.Self, cmp.Or(o.BalanceInterval, exchange.BalanceInterval),
 			limit(o.BalanceMessages, exchange.BalanceMessages)),
 	}
-	s.lone, s.loneClasses = o.Alone, &classes{log: o.Logger, clock: o.Clock}
+	s.noQuorum, s.noQuorumClasses = o.NoQuorum, &classes{log: o.Logger, clock: o.Clock}
 	if s.results, _ = o.Broadcasts.(resultTable); s.results != nil {
 		s.waiting.Shown = s.results.Shown
 		s.results.SweepWith(s.waiting.Sweep)

@@ -74,7 +74,8 @@ type misplacedDevice struct {
 // NewRARP returns a RARP that uses the ports in o.
 func NewRARP(o RARPOptions) *RARP {
 	return &RARP{
-		o: o, memory: rarp.NewMemory(devicesMax), misplaced: fifomap.NewMap[misplacedDevice, struct{}](misplacedMax),
+		o: o, memory: rarp.NewMemory(devicesMax),
+		misplaced: fifomap.NewMap[misplacedDevice, struct{}](misplacedMax),
 	}
 }
 
@@ -106,7 +107,7 @@ func (r *RARP) exchange(ctx context.Context, x *exchangeByRARP) outcome.Outcome 
 	if age := x.began.Sub(x.in.Heard); age < 0 || age > ageMax {
 		return outcome.TooOld
 	}
-	self := rarp.Self{Node: r.o.Self, InTouch: r.o.Timekeeper.InTouch()}
+	self := rarp.NodeFacts{Node: r.o.Self, InTouch: r.o.Timekeeper.InTouch()}
 	r.o.Reader.Read(func(v storage.View) {
 		x.decision = rarp.Decide(v, &x.frame, &x.in.Ingress, self)
 	})

@@ -39,7 +39,7 @@ const rarpConfig = `subnets:
 // floor is three nodes on one link that receive the same frames and notify each other of their answers. It
 // implements the ports that they share.
 type floor struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	t     *testing.T
 	nodes []*stand
 	now   time.Time
@@ -65,8 +65,8 @@ func newFloor(t *testing.T, yaml string) *floor {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	f := &floor{t: t, Alone: storagetest.New(), now: time.Unix(1_000_000, 0)}
-	if err := found(f.Alone); err != nil {
+	f := &floor{t: t, NoQuorum: storagetest.New(), now: time.Unix(1_000_000, 0)}
+	if err := found(f.NoQuorum); err != nil {
 		t.Fatal(err)
 	}
 	f.must(storage.SetConfig{Config: c, Author: "test"})

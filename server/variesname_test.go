@@ -16,7 +16,7 @@ import (
 )
 
 // finalized gives the cluster a second node and the latest feature level.
-func finalized(t *testing.T, a *storagetest.Alone) {
+func finalized(t *testing.T, a *storagetest.NoQuorum) {
 	t.Helper()
 	one, two := storagetest.Member("n1", "10.67.0.2"), storagetest.Member("n2", "10.67.0.3")
 	one.Level, two.Level = storage.Level, storage.Level

@@ -162,7 +162,7 @@ func unitOf(p netip.Prefix) (a netip.Addr, bits uint8) {
 
 func (r *drawnRun) bind(c *drawnClient, b Bind) {
 	if got := r.apply(0, b); got.Refusal == Granted {
-		r.granted(c, got.Lease.Addr, got.Lease.Bits, got.Told)
+		r.granted(c, got.Lease.Addr, got.Lease.Bits, got.AckedTime)
 	}
 }
 

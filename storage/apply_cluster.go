@@ -273,10 +273,10 @@ func (s *State) setLevel(level uint32) Result {
 				cmp.Or(n.Name, string(n.ID)), n.Level))
 		}
 	}
-	var promises []pinned.Wait
+	var pinnedBefore []pinned.Wait
 	if s.reaches(feature.Together, level) && s.reservations.Any() {
 		// Records from before a change of prefixes apply again, with their names.
-		promises = s.riskAllPromises()
+		pinnedBefore = s.allPinned()
 		s.serials.ChangedAll()
 	}
 	if s.reaches(feature.NameClaims, level) {
@@ -284,7 +284,7 @@ func (s *State) setLevel(level uint32) Result {
 	}
 	s.raiseLevel(level)
 	s.recompile()
-	s.endPromises(promises)
+	s.unpin(pinnedBefore)
 	s.settled.changed()
 	return Result{}
 }

@@ -47,9 +47,9 @@ type Revision struct {
 
 // checkedConfig is a configuration that may replace the current one, with the promises that it may end.
 type checkedConfig struct {
-	compiled *config.Compiled
-	text     []byte
-	promises []pinned.Wait
+	compiled     *config.Compiled
+	text         []byte
+	pinnedBefore []pinned.Wait
 }
 
 // checkConfig returns the configuration of c, or nil and the refusal of c. It does not change s.
@@ -73,13 +73,13 @@ func (s *State) checkConfig(c SetConfig) (*checkedConfig, Result) {
 	if why := s.whyClashes(compiled); why != "" {
 		return nil, refuse(InvalidConfig, why)
 	}
-	promises := s.promisesAtRisk(compiled)
-	if served := slices.Concat(promises, s.ended.All()); len(served) > 0 {
+	pinnedBefore := s.pinnedAtRisk(compiled)
+	if served := slices.Concat(pinnedBefore, s.ended.All()); len(served) > 0 {
 		if why := s.whySplitBy(compiled.Beside(s.reservations), served); why != "" {
 			return nil, refuse(InvalidConfig, why)
 		}
 	}
-	return &checkedConfig{compiled, text, promises}, Result{}
+	return &checkedConfig{compiled, text, pinnedBefore}, Result{}
 }
 
 // whyClashes returns a refusal if next needs the address of a record for another purpose, and otherwise "".
@@ -112,7 +112,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
 	s.distrustOverlapped(compiled)
 	s.config, s.text = compiled.Beside(s.reservations), next.text
-	s.endPromises(next.promises)
+	s.unpin(next.pinnedBefore)
 	s.history = append(slices.Clone(s.history), Revision{
 		Revision: s.revision, Source: c.Source, Author: c.Author, Comment: c.Comment, Wall: c.Wall, At: s.clock,
 	})

@@ -78,7 +78,7 @@ func (s *State) offer(c Offer) Result {
 	defer s.keepHolder(a)()
 	q.noteFirmware(a, &c.Client)
 	r := Result{Known: len(leases) > 0, Lease: q.hold(e, a, &c.Client)}
-	r.Told = s.leaseTime(q.effective(e), e, 0)
+	r.AckedTime = s.leaseTime(q.effective(e), e, 0)
 	return r
 }
 
@@ -144,7 +144,7 @@ const releaseBlur lease.Seconds = 3
 // (design/dhcpv4.md#releases).
 func (s *State) mayPrecedeGrant(c *Release, l *lease.Lease) bool {
 	heard := min(c.Heard, s.clock) // A node's bound is seconds ahead while elections slow cluster time down.
-	if s.before(feature.Promise) {
+	if s.before(feature.FirmLeases) {
 		heard = c.Heard
 	}
 	if c.XID == 0 || s.before(feature.Clients) {
@@ -266,7 +266,7 @@ func (s *State) takeLease(c TakeLease) Result {
 		return refuse(OutOfService, "declined, in quarantine")
 	case held && !own, c.Declined && held && l.Status != lease.Declined:
 		return refuse(InUse, "booked for, or offered to, "+l.Client.String())
-	case !c.Declined && c.Left > 0 && q.promisedAway(c.Addr):
+	case !c.Declined && c.Left > 0 && q.pinnedToOther(c.Addr):
 		return refuse(Reserved, "a node may give the address to another device, because of without-quorum: change "+
 			"the reservation or turn the setting off, and import the lease when the address no longer waits")
 	case has && !own && c.Left == 0:
@@ -290,7 +290,7 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 	last := max(1, s.clock-lease.Instant(c.Age))
 	next := lease.Lease{
 		Addr: c.Addr, Bits: c.Bits, Client: c.Client.Key, Booked: l.Booked, Reusable: l.Reusable,
-		Start: last, Last: last, Told: c.Told, HType: c.Client.HType, CHAddr: c.Client.CHAddr,
+		Start: last, Last: last, AckedTime: c.AckedTime, HType: c.Client.HType, CHAddr: c.Client.CHAddr,
 		Hostname: c.Client.Hostname, RelayInfo: c.Client.RelayInfo, Terms: l.Terms, FirmUntil: l.FirmUntil,
 	}
 	switch {
@@ -299,7 +299,7 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 	case own:
 		next.Client, next.Start, next.Class = l.Client, min(l.Start, last), l.Class
 		next.Claimed = l.Claimed
-		if s.config.Standing(c.Addr).Lease > 0 { // A node without a quorum needs the exact identities.
+		if s.config.Pinned(c.Addr).Lease > 0 { // A node without a quorum needs the exact identities.
 			next.Client, next.Earlier = c.Client.Key, earlierFor(&l, &c.Client)
 		}
 	}
@@ -310,7 +310,7 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 			next.Status = lease.Bound
 		}
 		if !s.before(feature.OldDevices) {
-			_, next.Reserved = s.promise(&next)
+			_, next.Reserved = s.reservedFor(&next)
 		}
 		s.stateTerms(sub, &next)
 		next.Booked = max(l.Booked, booked)
@@ -332,8 +332,8 @@ func (s *State) restOfTaken(booked lease.Instant, c *TakeLease) lease.Instant {
 		return lease.Never
 	}
 	span := c.Left
-	if c.Told != lease.Infinite {
-		span = max(span, c.Told)
+	if c.AckedTime != lease.Infinite {
+		span = max(span, c.AckedTime)
 	}
 	return rest(booked, booked-lease.Instant(span), &s.config.Booking)
 }

@@ -87,7 +87,7 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		}
 	}
 	s.reassign(func() []netip.Addr { return s.reassignedBy(c.Changes, records) })
-	defer s.endPromises(s.promisesOf(records))
+	defer s.unpin(s.pinnedOf(records))
 	for i := range records { // Delete all old records first, because one may take another's address.
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
@@ -163,7 +163,8 @@ func PlanReservations(changes []ReservationChange, most int) *ReservationPlan {
 		Records: make([]reservation.Record, len(changes)), changes: changes, most: most,
 		as: reservationPlan{
 			going: make(map[uint64]bool), addresses: make(map[netip.Addr]bool), clients: make(map[linkIdentity]bool),
-			next: make(map[*config.CompiledPool]netip.Addr), deleted: make(map[uint64]bool), routers: crosscheck.Routers{},
+			next: make(map[*config.CompiledPool]netip.Addr), deleted: make(map[uint64]bool),
+			routers: crosscheck.Routers{},
 		},
 	}
 	for i := range changes {
@@ -279,7 +280,7 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 	for _, id := range r.Identities() {
 		for _, o := range p.reservations.Having(id) {
 			if crosscheck.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] && !p.prevails(r, &o, id, sub.Link) {
-				return fmt.Sprintf("the client already has a reservation on this link: %s", recordWords(&o))
+				return fmt.Sprintf("the client already has a reservation on this link: %s", describeRecord(&o))
 			}
 		}
 		at := linkIdentity{sub.Link, id}
@@ -326,7 +327,7 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 		return fmt.Sprintf("%v is reserved in the configuration: %s", a, o.Names()[0])
 	case taken && !p.going[o.Record]:
 		of, _ := p.reservations.Get(o.Record)
-		return fmt.Sprintf("%v is already reserved: %s", a, recordWords(&of))
+		return fmt.Sprintf("%v is already reserved: %s", a, describeRecord(&of))
 	}
 	p.addresses[a] = true
 	return ""
@@ -365,8 +366,8 @@ func clipped(ranges []lease.Range, p netip.Prefix) (out []lease.Range) {
 	return out
 }
 
-// recordWords returns a readable description of a record.
-func recordWords(r *reservation.Record) string {
+// describeRecord returns a readable description of a record.
+func describeRecord(r *reservation.Record) string {
 	words := fmt.Sprintf("reservation %d", r.Number)
 	if r.Address.IsValid() {
 		words += " of " + r.Address.String()

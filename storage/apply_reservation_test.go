@@ -317,7 +317,7 @@ func TestBook_AgreesWithAMap(t *testing.T) {
 		}
 	}
 	again := reservation.NewBook()
-	again.SetGiven(b.Last, b.Revision)
+	again.SetCounters(b.Last, b.Revision)
 	for record := range then.Now() {
 		again.Put(record)
 	}

@@ -164,7 +164,7 @@ func (s *State) whyNotOwn(r *reservation.Record, deletes bool) string {
 		return ""
 	case owner == "":
 		return fmt.Sprintf("it differs from the manual %s: delete that reservation, or make both equal",
-			recordWords(&old))
+			describeRecord(&old))
 	case r.Source == "" && s.source(owner).Paused:
 		r.Source = owner
 		return ""

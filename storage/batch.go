@@ -14,8 +14,8 @@ type Batch struct {
 	Commands []Command // Offer, Bind, Release and Decline only
 }
 
-// JointMost is the maximum number of commands in a Batch: two for each of up to 16 IAs in a message.
-const JointMost = 32
+// BatchCommandsMax is the maximum number of commands in a Batch: two for each of up to 16 IAs in a message.
+const BatchCommandsMax = 32
 
 // joint carries out a Batch.
 func (s *State) joint(c Batch) Result {
@@ -23,7 +23,7 @@ func (s *State) joint(c Batch) Result {
 		return refuse(WrongLevel, needsLevel)
 	}
 	strange := slices.ContainsFunc(c.Commands, func(part Command) bool { return !joins(part) })
-	if len(c.Commands) == 0 || len(c.Commands) > JointMost || strange {
+	if len(c.Commands) == 0 || len(c.Commands) > BatchCommandsMax || strange {
 		return refuse(Internal,
 			"joint: no commands, too many commands, or a command that does not come from a client's message")
 	}

@@ -14,9 +14,9 @@ import (
 // is freed early, because a device may still be using it.
 const addressesPerClient = 3
 
-// PromiseMin is the shortest lease time worth giving to a client whose booking is not raised, either because
-// it must not be raised or because the log is unavailable (HA-012).
-const PromiseMin lease.Seconds = 60
+// LeaseTimeMin is the shortest lease time worth giving to a client whose booking is not raised, either
+// because it must not be raised or because the log is unavailable (HA-012).
+const LeaseTimeMin lease.Seconds = 60
 
 // bind decides whether a client gets an address, and books the address (RFC 2131 §4.3.2). It is a
 // compare-and-set on the address: no request, however often repeated, gets an address that another client may
@@ -255,7 +255,7 @@ func (c *linkClient) canMoveOn(sub *config.CompiledSubnet, l *lease.Lease) bool 
 	if c.s.before(feature.BootMoves) {
 		return false
 	}
-	if _, forHolder := c.s.promise(l); forHolder && sub.Open(c.classes) {
+	if _, forHolder := c.s.reservedFor(l); forHolder && sub.Open(c.classes) {
 		return false // The reservation is the client's own, but this message lacks its place or identifier.
 	}
 	a, ok := c.choose(nil, nil, nil)
@@ -312,11 +312,11 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 	c.s.noteUse()
 	left := c.leaveOtherLinks(k.subnet)
 	return Result{
-		Lease:    l,
-		Told:     l.Told,
-		Known:    len(k.leases) > 0,
-		Left:     left,
-		Repeated: !c.s.before(feature.SingleEvents) && sameGrant(&k.lease, &l),
+		Lease:     l,
+		AckedTime: l.AckedTime,
+		Known:     len(k.leases) > 0,
+		Left:      left,
+		Repeated:  !c.s.before(feature.SingleEvents) && sameGrant(&k.lease, &l),
 	}
 }
 
@@ -324,7 +324,7 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 // which the copies of one message differ if two relay agents forward it.
 func sameGrant(l, next *lease.Lease) bool {
 	return StageOf(l) == StageOf(next) && l.Machine() == next.Machine() && l.Hostname == next.Hostname &&
-		l.Told == next.Told && l.Booked == next.Booked
+		l.AckedTime == next.AckedTime && l.Booked == next.Booked
 }
 
 // book stores the lease of a client that gets an address, including the lease time for the reply. If runsOut
@@ -338,9 +338,9 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	// Compare the client with the previous holder, while l still describes that holder.
 	c.noteStart(&l, k, from)
 	s.noteHolder(&l, k, from)
-	s.noteGrantee(&l, k, from)
-	unpromised := s.unpromised(&l)
-	c.noteKindOfClient(&l, k, from, unpromised)
+	s.notePinnedClient(&l, k, from)
+	unreserved := s.unreserved(&l)
+	c.noteKindOfClient(&l, k, from, unreserved)
 
 	// Make it the client's lease.
 	c.assign(&l, k, from)
@@ -351,19 +351,19 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	// Book the time. The client is never told more than is booked.
 	span := c.timeToTell(k, settings, b.AskedLease)
 	if !runsOut {
-		c.setTerms(&l, k, from, unpromised)
+		c.setTerms(&l, k, from, unreserved)
 		s.raise(&l, span, k.pool)
 	} else if s.leavesReservation(k.subnet, &k.lease, &l) {
 		l.Reserved = false
 	}
-	l.Told = min(span, s.clock.Until(l.Booked))
+	l.AckedTime = min(span, s.clock.Until(l.Booked))
 	s.leases.Put(l)
 	return l
 }
 
 // noteStart begins a new stay in l, unless the client continues its running lease.
 func (c *linkClient) noteStart(l *lease.Lease, k *candidate, from *Client) {
-	stays := k.own && l.Status == lease.Bound && (k.held || c.s.before(feature.Stays))
+	stays := k.own && l.Status == lease.Bound && (k.held || c.s.before(feature.Tenure))
 	if !stays || (l.Client != from.Key && c.replaces(k.subnet, &k.lease)) {
 		l.Start = c.s.clock
 		l.Claimed = 0
@@ -375,11 +375,11 @@ func (c *linkClient) noteStart(l *lease.Lease, k *candidate, from *Client) {
 
 // noteKindOfClient marks l if its client is boot firmware, uses BOOTP, or varies its identifier. unpromised
 // is true if no node can have repeated the booking of l to a client that boots.
-func (c *linkClient) noteKindOfClient(l *lease.Lease, k *candidate, from *Client, unpromised bool) {
+func (c *linkClient) noteKindOfClient(l *lease.Lease, k *candidate, from *Client, unreserved bool) {
 	isFirmware := from.Firmware && !c.bootp && !l.BOOTP
 	// Firmware is set only if no node that is behind can grant the address to a system that boots
 	// (design/clients.md#firmware-handover).
-	l.Firmware = isFirmware && (l.Firmware || l.Reusable <= c.s.clock || (unpromised && c.succeedsHolder(l)))
+	l.Firmware = isFirmware && (l.Firmware || l.Reusable <= c.s.clock || (unreserved && c.succeedsHolder(l)))
 
 	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
 	l.BOOTP = c.bootp || l.BOOTP && sameHost
@@ -396,7 +396,7 @@ func (c *linkClient) assign(l *lease.Lease, k *candidate, from *Client) {
 	switch {
 	case renews && l.Client == key && from.RelayInfo == "":
 		// Renewals bypass the relay agent, so they keep the stored value (V4-155).
-	case c.s.before(feature.Promise):
+	case c.s.before(feature.FirmLeases):
 		l.RelayInfo = from.RelayInfo
 	default:
 		l.RelayInfo = c.relayInfo // The stored value, if the holder renews under another Key.
@@ -433,10 +433,10 @@ func (c *linkClient) setClasses(l *lease.Lease, k *candidate) {
 
 // setTerms stores in l whether the cluster may still revoke the booking. unpromised is as in
 // noteKindOfClient.
-func (c *linkClient) setTerms(l *lease.Lease, k *candidate, from *Client, unpromised bool) {
+func (c *linkClient) setTerms(l *lease.Lease, k *candidate, from *Client, unreserved bool) {
 	l.Reserved = c.s.marksReserved(k.entitlement)
 	c.s.stateTerms(k.subnet, l)
-	if l.Terms == lease.Firm && unpromised && c.mayBeStack(k, from) {
+	if l.Terms == lease.Firm && unreserved && c.mayBeStack(k, from) {
 		l.FirmUntil = c.s.clock.Add(provisionalTime)
 	}
 }
@@ -456,7 +456,7 @@ func (c *linkClient) timeToTell(k *candidate, e *config.Effective, asked lease.S
 			most = c.s.leaseTime(e, k.entitlement, 0)
 		}
 		left := min(k.lease.Remaining(c.s.clock), most, k.booked)
-		if left >= PromiseMin {
+		if left >= LeaseTimeMin {
 			return left
 		}
 	}

@@ -16,8 +16,8 @@ func TestBind_RFC2131_3_1_DORA_V4_070_V4_077_V4_102_V4_120(t *testing.T) {
 		t.Fatalf("Suitable = %v, %d; want the address asked for", a, refusal)
 	}
 	r := w.must(selecting(1, "10.67.0.12"))
-	if r.Told != 3600 {
-		t.Errorf("told %d s, want the default of 3600", r.Told)
+	if r.AckedTime != 3600 {
+		t.Errorf("told %d s, want the default of 3600", r.AckedTime)
 	}
 	if got := r.Lease.Booked - w.s.clock; got != 7200 {
 		t.Errorf("booked for %d s, want k·L = 7200", got)
@@ -201,8 +201,8 @@ func TestBind_P5_ReservationMoves_V4_079(t *testing.T) {
 	then(printer(a))(w)
 	w.after(4000, Tick{})
 	r := w.want(Granted, bindIn(Renewing, 2, a))
-	if want := w.s.clock.Until(old.Booked); r.Told != want || r.Lease.Booked != old.Booked || r.Lease.Reusable != old.Reusable {
-		t.Errorf("told %d, booked %d, reusable %d; want %d, %d, %d", r.Told, r.Lease.Booked, r.Lease.Reusable,
+	if want := w.s.clock.Until(old.Booked); r.AckedTime != want || r.Lease.Booked != old.Booked || r.Lease.Reusable != old.Reusable {
+		t.Errorf("told %d, booked %d, reusable %d; want %d, %d, %d", r.AckedTime, r.Lease.Booked, r.Lease.Reusable,
 			want, old.Booked, old.Reusable)
 	}
 	w.want(Reserved, Extend{Addr: addr(a), Key: client(2).Key})
@@ -273,11 +273,11 @@ func TestBind_ToldIsBooked_V4_072_V4_074_V4_075(t *testing.T) {
 			b := selecting(1, "10.67.0.12")
 			b.AskedLease = c.asked
 			r := w.must(b)
-			if r.Told != c.told || r.Told > w.s.clock.Until(r.Lease.Booked) {
-				t.Errorf("told %d, booked for %d; want %d", r.Told, w.s.clock.Until(r.Lease.Booked), c.told)
+			if r.AckedTime != c.told || r.AckedTime > w.s.clock.Until(r.Lease.Booked) {
+				t.Errorf("told %d, booked for %d; want %d", r.AckedTime, w.s.clock.Until(r.Lease.Booked), c.told)
 			}
-			if (r.Told == lease.Infinite) != (r.Lease.Booked == lease.Never) {
-				t.Errorf("told %d, booked until %d", r.Told, r.Lease.Booked)
+			if (r.AckedTime == lease.Infinite) != (r.Lease.Booked == lease.Never) {
+				t.Errorf("told %d, booked until %d", r.AckedTime, r.Lease.Booked)
 			}
 		})
 	}

@@ -17,17 +17,17 @@ func (s *State) raise(l *lease.Lease, span lease.Seconds, pool *config.CompiledP
 	}
 	length := lease.Instant(uint64(span) * s.factor(pool) / 100)
 	earned := max(lease.Instant(span), s.clock-l.Start)
-	if earned < length && s.booksByStay(pool) && s.tenthInUse(pool) {
+	if earned < length && s.booksByTenure(pool) && s.tenthInUse(pool) {
 		length = earned
 	}
 	l.Booked = max(l.Booked, s.clock+length)
 	l.Reusable = max(l.Reusable, rest(l.Booked, s.clock, &s.config.Booking))
 }
 
-// booksByStay reports whether the bookings in pool can depend on how long a client has stayed. They do once a
-// tenth of the pool is in use (design/pools.md#length-of-a-booking). pool is nil for a reserved address.
-func (s *State) booksByStay(pool *config.CompiledPool) bool {
-	return !s.before(feature.Stays) && pool != nil && s.config.Config.Booking.FactorPercent == 0
+// booksByTenure reports whether the bookings in pool can depend on how long a client has stayed. They do once
+// a tenth of the pool is in use (design/pools.md#length-of-a-booking). pool is nil for a reserved address.
+func (s *State) booksByTenure(pool *config.CompiledPool) bool {
+	return !s.before(feature.Tenure) && pool != nil && s.config.Config.Booking.FactorPercent == 0
 }
 
 func (s *State) tenthInUse(pool *config.CompiledPool) bool {
@@ -162,9 +162,9 @@ func (s *State) extend(c Extend) Result {
 	}
 	e := q.effective(t)
 	span := s.leaseTime(e, t, c.AskedLease)
-	l.Told, l.Last = min(span, s.clock.Until(l.Booked)), s.clock
+	l.AckedTime, l.Last = min(span, s.clock.Until(l.Booked)), s.clock
 	if c.OnlyEvent {
-		return Result{Lease: l, Told: l.Told, Known: true}
+		return Result{Lease: l, AckedTime: l.AckedTime, Known: true}
 	}
 	if c.RelayInfo != "" {
 		l.RelayInfo = c.RelayInfo
@@ -177,7 +177,7 @@ func (s *State) extend(c Extend) Result {
 	s.stateTerms(sub, &l)
 	s.raise(&l, span, t.pool)
 	s.leases.Put(l)
-	return Result{Lease: l, Told: l.Told, Known: true}
+	return Result{Lease: l, AckedTime: l.AckedTime, Known: true}
 }
 
 // exchange returns the transaction ID to store in a lease: xid, or 0 if clients get no nonce with their ACK.
@@ -230,7 +230,7 @@ func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, re
 		return remaining, newOrigin, left == lease.Infinite, remaining
 	case uint64(remaining)*2 < uint64(span):
 		return 0, false, false, remaining
-	case span-remaining > shortfallMax && s.booksByStay(t.pool):
+	case span-remaining > shortfallMax && s.booksByTenure(t.pool):
 		return 0, false, false, remaining // A short booking must not shorten the lease.
 	}
 	runsShort := uint64(left)*2 < uint64(span)*3
@@ -253,9 +253,9 @@ func (v View) Reboot(a netip.Addr, c *Client, asked lease.Seconds, upper lease.I
 }
 
 // RestOfBooking returns the result that a node may give client c, which boots on link, while the log is
-// unavailable: the lease that was granted to the identity of c, with Told = min(L, B − upper), where upper
-// and L are as in Renewal. If named is valid, only that address is considered. ok is false if no time may be
-// given, or less than PromiseMin (safety.md §3).
+// unavailable: the lease that was granted to the identity of c, with AckedTime = min(L, B − upper), where
+// upper and L are as in Renewal. If named is valid, only that address is considered. ok is false if no time
+// may be given, or less than LeaseTimeMin (safety.md §3).
 func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked lease.Seconds,
 	upper lease.Instant,
 ) (r Result, ok bool) {
@@ -274,8 +274,8 @@ func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked leas
 		}
 		e := q.entitlementTo(sub, l.Addr, l.Bits)
 		told := min(v.s.leaseTime(q.effective(e), e, asked), upper.Until(l.Booked))
-		if e.allowed && !q.denied() && told >= PromiseMin {
-			r, ok = Result{Lease: l, Told: told, Known: true}, true
+		if e.allowed && !q.denied() && told >= LeaseTimeMin {
+			r, ok = Result{Lease: l, AckedTime: told, Known: true}, true
 		}
 	}
 	return r, ok

@@ -44,8 +44,8 @@ func wantFactor(permille int) uint64 {
 func TestFactor_OneIsCommitBeforeACK(t *testing.T) {
 	w := newWorld(t, office(func(c *config.Config) { c.Booking.FactorPercent = 100 }))
 	r := w.must(selecting(1, "10.67.0.12"))
-	if got := w.s.clock.Until(r.Lease.Booked); got != r.Told {
-		t.Errorf("booked for %d s, told %d s", got, r.Told)
+	if got := w.s.clock.Until(r.Lease.Booked); got != r.AckedTime {
+		t.Errorf("booked for %d s, told %d s", got, r.AckedTime)
 	}
 }
 
@@ -266,13 +266,13 @@ func TestPressure_P3_ToldWithinWhatIsBooked(t *testing.T) {
 	most := lease.Seconds(600)
 	w := newWorld(t, office(printer("10.67.0.100"), func(c *config.Config) { c.Lease.Pressure.Max = &most }))
 	for n := range byte(8) {
-		if r := w.must(selecting(20+n, fmt.Sprint("10.67.0.", 10+n))); r.Told != 3600 {
-			t.Fatalf("told %d s with %d of 10 in use, want an hour", r.Told, n)
+		if r := w.must(selecting(20+n, fmt.Sprint("10.67.0.", 10+n))); r.AckedTime != 3600 {
+			t.Fatalf("told %d s with %d of 10 in use, want an hour", r.AckedTime, n)
 		}
 	}
 	b := w.lease("10.67.0.10").Booked
-	if r := w.must(selecting(30, "10.67.0.18")); r.Told != 600 || w.s.clock.Until(r.Lease.Booked) < 600 {
-		t.Errorf("told %d s, booked for %d s; want 600 s told", r.Told, w.s.clock.Until(r.Lease.Booked))
+	if r := w.must(selecting(30, "10.67.0.18")); r.AckedTime != 600 || w.s.clock.Until(r.Lease.Booked) < 600 {
+		t.Errorf("told %d s, booked for %d s; want 600 s told", r.AckedTime, w.s.clock.Until(r.Lease.Booked))
 	}
 	told, extend, ok, left := w.view().Renewal(addr("10.67.0.10"), 0, ptrTo(client(20)), 0, w.s.clock)
 	if told != 600 || extend || !ok || left != 600 {
@@ -281,22 +281,22 @@ func TestPressure_P3_ToldWithinWhatIsBooked(t *testing.T) {
 	for _, r := range []Result{
 		w.must(bindIn(Renewing, 20, "10.67.0.10")), w.must(Extend{Addr: addr("10.67.0.10"), Key: client(20).Key}),
 	} {
-		if r.Told != 600 || r.Lease.Booked < b {
-			t.Errorf("P3 renewed: told %d s, booked until %d, was %d", r.Told, r.Lease.Booked, b)
+		if r.AckedTime != 600 || r.Lease.Booked < b {
+			t.Errorf("P3 renewed: told %d s, booked until %d, was %d", r.AckedTime, r.Lease.Booked, b)
 		}
 	}
-	if r := w.must(Offer{Client: client(31), Link: link}); r.Told != 600 {
-		t.Errorf("offered %d s, want 600", r.Told)
+	if r := w.must(Offer{Client: client(31), Link: link}); r.AckedTime != 600 {
+		t.Errorf("offered %d s, want 600", r.AckedTime)
 	}
 	keep := true
 	w.must(SetConfig{Expected: 1, Config: office(printer("10.67.0.100"), func(c *config.Config) {
 		c.KeepExpiry, c.Lease.Pressure.Max = &keep, &most
 	})})
-	if r := w.must(selecting(21, "10.67.0.11")); r.Told != 600 {
-		t.Errorf("V4-071 what is left of the lease, told %d s, want 600", r.Told)
+	if r := w.must(selecting(21, "10.67.0.11")); r.AckedTime != 600 {
+		t.Errorf("V4-071 what is left of the lease, told %d s, want 600", r.AckedTime)
 	}
-	if r := w.must(selecting(1, "10.67.0.100")); r.Told != 3600 {
-		t.Errorf("reserved: told %d s, want an hour", r.Told)
+	if r := w.must(selecting(1, "10.67.0.100")); r.AckedTime != 3600 {
+		t.Errorf("reserved: told %d s, want an hour", r.AckedTime)
 	}
 }
 
@@ -340,7 +340,7 @@ func TestBooking_OfANewcomer(t *testing.T) {
 		"an empty pool":      {newWorld(t, office()), 7200},
 		"a written factor":   {busyOffice(t, Level, written), 7200},
 		"a reserved address": {busyOffice(t, Level, reserve(forCards(a, 1))), 7200},
-		"an earlier level":   {busyOffice(t, feature.Stays-1), 7200},
+		"an earlier level":   {busyOffice(t, feature.Tenure-1), 7200},
 	} {
 		l := tt.world.must(selecting(1, a)).Lease
 		if got := l.Last.Until(l.Booked); got != tt.want {

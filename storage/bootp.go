@@ -42,12 +42,12 @@ func (s *State) suitableBOOTP(c Client, link string, wish netip.Addr, owned *lea
 	if _, ok := q.withinLimits(a); !ok {
 		return netip.Addr{}, false, OverLimit
 	}
-	return a, q.standing(a), Granted
+	return a, q.bookedForEver(a), Granted
 }
 
-// standing reports whether a is permanently booked for the BOOTP client and recorded under its key, so that
-// repeating the answer needs no new booking.
-func (c *linkClient) standing(a netip.Addr) bool {
+// bookedForEver reports whether a is permanently booked for the BOOTP client and recorded under its key, so
+// that repeating the answer needs no new booking.
+func (c *linkClient) bookedForEver(a netip.Addr) bool {
 	l, _ := c.s.leases.Get(a)
 	sub, ok := c.s.repeatable(&l, true)
 	if !ok || l.Booked != lease.Never || !l.BOOTP || l.Client != c.key || l.Restored != lease.NotRestored {

@@ -35,8 +35,8 @@ func usual(n byte) []byte { return append([]byte{1}, client(n).CHAddr...) }
 func TestBindBOOTP_BP_001_Reserved(t *testing.T) {
 	w := newWorld(t, office(printer("10.67.0.100")))
 	r := w.must(booted(1))
-	if r.Lease.Addr != addr("10.67.0.100") || r.Told != lease.Infinite || r.Lease.Booked != lease.Never {
-		t.Errorf("%v for %d s, booked until %d; want the reserved address for ever", r.Lease.Addr, r.Told, r.Lease.Booked)
+	if r.Lease.Addr != addr("10.67.0.100") || r.AckedTime != lease.Infinite || r.Lease.Booked != lease.Never {
+		t.Errorf("%v for %d s, booked until %d; want the reserved address for ever", r.Lease.Addr, r.AckedTime, r.Lease.Booked)
 	}
 	w.want(Reserved, selecting(2, "10.67.0.100")) // P5
 }
@@ -51,12 +51,12 @@ func TestBindBOOTP_BP_002_Pools(t *testing.T) {
 	}
 	w.must(SetConfig{Expected: 1, Config: office(bootp(lease.Infinite))})
 	r := w.must(booted(1))
-	if !r.Lease.BOOTP || r.Told != lease.Infinite || r.Lease.Reusable != lease.Never {
-		t.Errorf("%+v, told %d; want a lease without end", r.Lease, r.Told)
+	if !r.Lease.BOOTP || r.AckedTime != lease.Infinite || r.Lease.Reusable != lease.Never {
+		t.Errorf("%+v, told %d; want a lease without end", r.Lease, r.AckedTime)
 	}
 	w.must(SetConfig{Expected: 2, Config: office(bootp(86400))})
-	if r = w.must(booted(2)); r.Told != 86400 || r.Lease.Booked < w.s.clock+86400 || r.Lease.Booked == lease.Never {
-		t.Errorf("told %d, booked until %d at %d; want a day", r.Told, r.Lease.Booked, w.s.clock)
+	if r = w.must(booted(2)); r.AckedTime != 86400 || r.Lease.Booked < w.s.clock+86400 || r.Lease.Booked == lease.Never {
+		t.Errorf("told %d, booked until %d at %d; want a day", r.AckedTime, r.Lease.Booked, w.s.clock)
 	}
 	if r := w.must(booted(1)); r.Lease.Booked != lease.Never {
 		t.Error("P3: a promise without end was lowered")
@@ -122,15 +122,15 @@ func TestBindBOOTP_BP_004_OneHost(t *testing.T) {
 			}
 			for _, mode := range []Mode{InitReboot, Selecting, Renewing} {
 				r := w.must(Bind{Client: dhcp, Link: link, Addr: first, Mode: mode})
-				if r.Told != 3600 || r.Lease.Client != dhcp.Key {
-					t.Errorf("mode %d: told %d as %v, want the lease time of DHCP", mode, r.Told, r.Lease.Client)
+				if r.AckedTime != 3600 || r.Lease.Client != dhcp.Key {
+					t.Errorf("mode %d: told %d as %v, want the lease time of DHCP", mode, r.AckedTime, r.Lease.Client)
 				}
 				if r.Lease.Booked != lease.Never {
 					t.Error("P3: what was promised by BOOTP was lowered")
 				}
 			}
-			if r := w.must(booted(1)); r.Lease.Addr != first || r.Told != lease.Infinite || w.s.leases.Len() != 1 {
-				t.Errorf("back in BOOTP: %v for %d s, %d leases; want %v", r.Lease.Addr, r.Told, w.s.leases.Len(), first)
+			if r := w.must(booted(1)); r.Lease.Addr != first || r.AckedTime != lease.Infinite || w.s.leases.Len() != 1 {
+				t.Errorf("back in BOOTP: %v for %d s, %d leases; want %v", r.Lease.Addr, r.AckedTime, w.s.leases.Len(), first)
 			}
 		})
 	}
@@ -253,6 +253,6 @@ func (p *promise) boot(n byte) {
 	b := booted(n)
 	b.Addr = a
 	if r := p.propose(b); r.Refusal == Granted {
-		p.told(n, r.Lease.Addr, r.Told, "committed by BOOTP")
+		p.told(n, r.Lease.Addr, r.AckedTime, "committed by BOOTP")
 	}
 }

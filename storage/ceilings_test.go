@@ -183,7 +183,7 @@ func TestBind_MinimumOfAReservationYieldsToTheMaximum(t *testing.T) {
 		w := newWorldAt(t, level, decoded(t, file))
 		b := selecting(1, "10.67.0.10")
 		b.AskedLease = oneMinute
-		if got := w.must(b).Told; got != want {
+		if got := w.must(b).AckedTime; got != want {
 			t.Errorf("level %d: got %d s, want %d s", level, got, want)
 		}
 	}
@@ -203,7 +203,7 @@ func TestBind_SuccessorOfABOOTPDeviceGetsTheUsualTime(t *testing.T) {
 	for level, want := range map[uint32]lease.Seconds{feature.Ceilings - 1: day, Level: oneHour} {
 		w := newWorldAt(t, level, decoded(t, file))
 		w.must(bindIn(BOOTP, 1, "10.67.0.50"))
-		if got := w.must(selecting(1, "10.67.0.50")).Told; got != want {
+		if got := w.must(selecting(1, "10.67.0.50")).AckedTime; got != want {
 			t.Errorf("level %d: got %d s, want %d s", level, got, want)
 		}
 	}
@@ -216,7 +216,7 @@ func TestBind_P1_NoGrantExceedsItsCeiling(t *testing.T) {
 	for asked, want := range map[lease.Seconds]lease.Seconds{0: oneHour, day: 2 * oneHour} {
 		b := selecting(1, "10.67.0.10")
 		b.AskedLease = asked
-		if got := w.must(b).Told; got != want {
+		if got := w.must(b).AckedTime; got != want {
 			t.Errorf("asked for %d s: got %d s, want %d s", asked, got, want)
 		}
 	}

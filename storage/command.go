@@ -179,11 +179,11 @@ type (
 		Client Client // the key may be empty for a declined address
 		Addr   netip.Addr
 		Bits   uint8
-		// Left is the remaining time of the lease, or 0 for an expired lease that is only remembered. Told is the
-		// lease time that the client was given, and Age the time since then.
-		Left, Told, Age lease.Seconds
-		Declined        bool // found in use: out of service for Left
-		Author          string
+		// Left is the remaining time of the lease, or 0 for an expired lease that is only remembered. AckedTime is
+		// the lease time that the client was given, and Age the time since then.
+		Left, AckedTime, Age lease.Seconds
+		Declined             bool // found in use: out of service for Left
+		Author               string
 	}
 
 	// ClearDeclined ends the quarantine of one address, or of all if Addr is zero. No booking is lowered.
@@ -365,8 +365,8 @@ type Result struct {
 	Known bool
 	// Authoritative is set in a refusal if the cluster is authoritative for the link (V4-142 …).
 	Authoritative bool
-	// Told is the lease time to put into the ACK; never more than Lease.Booked allows at the entry's clock.
-	Told lease.Seconds
+	// AckedTime is the lease time to put into the ACK; never more than Lease.Booked allows at the entry's clock.
+	AckedTime lease.Seconds
 	// Lease is the resulting lease after Offer, Bind and the operators' lease commands.
 	Lease lease.Lease
 	// Cleared are the leases whose quarantine was ended by a ClearDeclined of all addresses. The field is set

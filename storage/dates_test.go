@@ -29,8 +29,8 @@ func TestDates_Outage(t *testing.T) {
 			continue
 		}
 		r := w.must(Extend{Addr: l.Addr, Key: l.Client, OnlyEvent: true})
-		if got := w.lease("10.67.0.10"); got != l || r.Told != hour {
-			t.Errorf("got %+v for %d s, want %+v for an hour", got, r.Told, l)
+		if got := w.lease("10.67.0.10"); got != l || r.AckedTime != hour {
+			t.Errorf("got %+v for %d s, want %+v for an hour", got, r.AckedTime, l)
 		}
 		w.must(AdvanceTime{By: 3 * day})
 		if got := w.restored().view().Calendar().Wall(l.Start); got != noon+1 {

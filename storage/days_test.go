@@ -106,8 +106,8 @@ func (l workload) peak(due map[lease.Instant][]visit) (most int) {
 
 // playedDays is what the devices got.
 type playedDays struct {
-	refused      int
-	shortestTold lease.Seconds
+	refused       int
+	shortestAcked lease.Seconds
 	// The shortest bookings at a grant. A resident has stayed for twice the lease time.
 	newcomer, resident lease.Instant
 }
@@ -124,7 +124,7 @@ func (l workload) play(t *testing.T, seed uint64, level uint32, percent int) pla
 			First: addr("10.67.0.1"), Last: netip.AddrFrom4([4]byte{10, 67, byte(size >> 8), byte(size)}),
 		}
 	}))
-	got := playedDays{shortestTold: lease.Infinite, newcomer: lease.Never, resident: lease.Never}
+	got := playedDays{shortestAcked: lease.Infinite, newcomer: lease.Never, resident: lease.Never}
 	addresses := map[visit]netip.Addr{}
 	began := w.s.clock
 	for now := lease.Instant(0); now < daysTotal; now += dayMinute {
@@ -135,7 +135,7 @@ func (l workload) play(t *testing.T, seed uint64, level uint32, percent int) pla
 				continue
 			}
 			addresses[v] = r.Lease.Addr
-			got.shortestTold = min(got.shortestTold, r.Told)
+			got.shortestAcked = min(got.shortestAcked, r.AckedTime)
 			if booked := r.Lease.Booked - began - now; now-v.from < 2*l.lease {
 				got.newcomer = min(got.newcomer, booked)
 			} else {
@@ -164,7 +164,7 @@ func (w *world) serveAt(now lease.Instant, device int, has netip.Addr) Result {
 	if extend {
 		apply(Extend{Addr: has, Key: c.Key, HType: c.HType, CHAddr: c.CHAddr})
 	}
-	return Result{Lease: w.lease(has.String()), Told: told}
+	return Result{Lease: w.lease(has.String()), AckedTime: told}
 }
 
 func TestDays_APoolAt80PercentServesEverybody(t *testing.T) {
@@ -181,7 +181,7 @@ func TestDays_APoolAt80PercentServesEverybody(t *testing.T) {
 		if refused[80] > 0 {
 			t.Errorf("%s: got %d refusals at 80 %%, want none", l.name, refused[80])
 		}
-		refusedAtLevel7 += l.play(t, 0, feature.Stays-1, 80).refused
+		refusedAtLevel7 += l.play(t, 0, feature.Tenure-1, 80).refused
 	}
 	if refusedAtLevel7 == 0 {
 		t.Error("double bookings refuse nobody either, so these days are too easy")
@@ -195,7 +195,7 @@ func TestDays_NoWorseThanADeadSingleServer(t *testing.T) {
 		for _, percent := range []int{50, 90} {
 			got := l.play(t, 1, Level, percent)
 			t.Logf("%s at %d %%, with leases of %d s: %+v", l.name, percent, l.lease, got)
-			if min(got.newcomer, got.resident) < l.lease || lease.Instant(got.shortestTold) < l.lease-dayMinute {
+			if min(got.newcomer, got.resident) < l.lease || lease.Instant(got.shortestAcked) < l.lease-dayMinute {
 				t.Errorf("%s at %d %%: got %+v, want leases and bookings of %d s", l.name, percent, got, l.lease)
 			}
 			if l.name == "office" && percent == 50 && got.resident < l.lease*3/2 {

@@ -24,7 +24,8 @@ type DrainState struct {
 // a removal.
 func (s DrainState) After(command DrainState) DrainState {
 	switch {
-	case s.Drained && s.Cause != DrainForStop && command.Cause == DrainForStop, s.Cause == DrainForRemoval && command.Drained:
+	case s.Drained && s.Cause != DrainForStop && command.Cause == DrainForStop, s.Cause == DrainForRemoval &&
+		command.Drained:
 		return s
 	case command.Drained:
 		return command

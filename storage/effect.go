@@ -18,7 +18,7 @@ import (
 // made, and the addresses whose promises they may concern. It does not validate the changes.
 func (v View) Planned(changes []ReservationChange) (next *config.Compiled, concerned []netip.Addr) {
 	s := v.s
-	if s.config == nil || !s.config.Config.ServesAlone() {
+	if s.config == nil || !s.config.Config.ServesWithoutQuorum() {
 		return s.config, nil
 	}
 	book := s.reservations.Copy()
@@ -80,18 +80,18 @@ func (s *State) leasedEarlier(records []reservation.Record, in subnetSet) []neti
 // EffectOf returns what the configuration next, with its records, would do to the promise of address a.
 func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e pinned.Effect) {
 	s, after := v.s, State{config: next}
-	promises := s.promisesAt([]netip.Addr{a})
-	e.Refusal = s.whySplitBy(next, slices.Concat(promises, s.ended.At(a)))
-	if len(promises) == 0 {
+	pinnedBefore := s.pinnedAmong([]netip.Addr{a})
+	e.Refusal = s.whySplitBy(next, slices.Concat(pinnedBefore, s.ended.At(a)))
+	if len(pinnedBefore) == 0 {
 		return e
 	}
 	addressOf := func(m lease.Machine) netip.Addr { return after.addressFor(m, a) }
-	w, kept := &promises[0], pinned.Promise{}
+	w, kept := &pinnedBefore[0], pinned.Address{}
 	if !s.losesAnchor(w, addressOf) {
-		kept = next.Standing(a)
-		kept.Grantees = w.Grantees // Another first card bars no client.
+		kept = next.Pinned(a)
+		kept.Clients = w.Clients // Another first card bars no client.
 	}
-	if s.ended.Begin(a, w.Promise, kept) {
+	if s.ended.Begin(a, w.Address, kept) {
 		e.Wait = w.Lease
 	}
 	e.Separates = s.separates(a, addressOf)
@@ -106,11 +106,11 @@ func (s *State) losesAnchor(w *pinned.Wait, next func(lease.Machine) netip.Addr)
 	})
 }
 
-// separates reports whether a change gives different addresses to the grantees of a and their boot firmware.
-// Firmware that merely loses its reservation is no second machine. next is as in losesAnchor.
+// separates reports whether a change gives different addresses to the pinned clients of a and their boot
+// firmware. Firmware that merely loses its reservation is no second machine. next is as in losesAnchor.
 func (s *State) separates(a netip.Addr, next func(lease.Machine) netip.Addr) bool {
 	targets := map[netip.Addr]bool{}
-	for _, grantee := range s.promiseAt(a).Grantees {
+	for _, grantee := range s.pinnedAt(a).Clients {
 		_, firmware := pinned.OfCard(grantee.CHAddr)
 		for _, m := range []lease.Machine{grantee, firmware} {
 			if to := next(m); !targets[to] && (to.IsValid() || m == grantee) && s.reservesFor(m, a) {

@@ -74,7 +74,7 @@ func (c *linkClient) reservationIn(sub *config.CompiledSubnet) (*config.Compiled
 // reservedAddress returns the address that is reserved for the client on the link, if it differs from except
 // and the client can get it now.
 func (c *linkClient) reservedAddress(except netip.Addr) (netip.Addr, bool) {
-	a, bits, ok := c.promised()
+	a, bits, ok := c.reservedUnit()
 	if !ok || a == except || slices.Contains(c.given, a) {
 		return netip.Addr{}, false
 	}

@@ -112,7 +112,7 @@ func (f *family) step() {
 		}
 		r := f.propose(Bind{Client: c, Link: link, Addr: a, Mode: Mode(1 + f.r.Intn(4)), AskedLease: asked})
 		if r.Refusal == Granted {
-			f.told(user, r.Lease.Addr, r.Told, "committed")
+			f.told(user, r.Lease.Addr, r.AckedTime, "committed")
 			if before.Client != "" && before.Client != c.Key && before.Reusable > f.s.clock {
 				f.handed++
 			}

@@ -21,8 +21,8 @@ func (s *State) dropOldestRevisions() {
 	s.history = s.history[tooLarge(s.history):]
 }
 
-// distrustRevocable distrusts the leases that c made revocable in a cluster below feature.Promise. From that
-// level on, a configuration does not change the terms of earlier leases.
+// distrustRevocable distrusts the leases that c made revocable in a cluster below feature.FirmLeases. From
+// that level on, a configuration does not change the terms of earlier leases.
 func (s *State) distrustRevocable(c *config.Compiled) {
 	if c == nil {
 		return

@@ -25,13 +25,13 @@ func (s *State) raiseLevel(level uint32) {
 	if s.reaches(feature.LeftPlaces, level) {
 		s.unmarkLeftPlaces()
 	}
-	if s.reaches(feature.Promise, level) {
+	if s.reaches(feature.FirmLeases, level) {
 		s.storeTerms()
 	}
 	s.level = level
 }
 
-// storeTerms stores the terms of all running bookings, on the way to feature.Promise. Until then, the
+// storeTerms stores the terms of all running bookings, on the way to feature.FirmLeases. Until then, the
 // settings have decided the terms.
 func (s *State) storeTerms() {
 	if s.config == nil {
@@ -68,7 +68,7 @@ func (s *State) markStoredLeases() {
 		if !has || l.Reusable <= s.clock {
 			continue
 		}
-		_, l.Reserved = s.promise(&l)
+		_, l.Reserved = s.reservedFor(&l)
 		if l.Reserved {
 			s.leases.Put(l)
 		}

@@ -86,14 +86,14 @@ func (c *linkClient) succeedsHolder(l *lease.Lease) bool {
 	if !c.succeeds || !c.ia || c.s.before(feature.Clients) || !l.Has(c.htype, c.chaddr) {
 		return false
 	}
-	if a, bits, ok := c.promised(); !ok || a != l.Addr || bits != l.Bits {
+	if a, bits, ok := c.reservedUnit(); !ok || a != l.Addr || bits != l.Bits {
 		return false
 	}
 	i := &c.link.Identity
 	if l.Client.DUID() == c.key.DUID() {
 		return i.FirmwareHandover
 	}
-	byCard := i.CardHandover || c.s.before(feature.Promise) && i.FirmwareHandover
+	byCard := i.CardHandover || c.s.before(feature.FirmLeases) && i.FirmwareHandover
 	if !byCard || !c.s.mayRevoke(l) {
 		return false
 	}
@@ -133,8 +133,8 @@ func (c *linkClient) tooManyIAs() bool {
 	return len(others) >= iasPerMachine
 }
 
-// promised returns the address or the prefix that is reserved for the client.
-func (c *linkClient) promised() (a netip.Addr, bits uint8, ok bool) {
+// reservedUnit returns the address or the prefix that is reserved for the client.
+func (c *linkClient) reservedUnit() (a netip.Addr, bits uint8, ok bool) {
 	r := c.reservation
 	switch {
 	case r == nil:

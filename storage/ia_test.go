@@ -53,8 +53,8 @@ func poolOf(p netip.Prefix) *config.Pool {
 	return &config.Pool{Range: config.AddrRange{First: p.Addr(), Last: lease.LastOf(p.Addr(), uint8(p.Bits()))}}
 }
 
-// promises adds a reservation for machine n to a subnet.
-func promises(s *config.CompiledSubnet, n byte, a, prefix string) *config.CompiledSubnet {
+// pinnedBefore adds a reservation for machine n to a subnet.
+func pinnedBefore(s *config.CompiledSubnet, n byte, a, prefix string) *config.CompiledSubnet {
 	r := &config.CompiledReservation{Reservation: &config.Reservation{DUID: [][]byte{duid(n)}}}
 	if a != "" {
 		r.Address = addr(a)
@@ -116,7 +116,7 @@ func TestJoint_EachIAHasAStatusOfItsOwn_P12_P17(t *testing.T) {
 	}
 	anomalies := w.s.anomalies
 	for _, c := range []Batch{{}, {Commands: []Command{Tick{}}}, {Commands: []Command{Batch{}}},
-		{Commands: slices.Repeat([]Command{rapid6(host(1), "", 0)}, JointMost+1)}} {
+		{Commands: slices.Repeat([]Command{rapid6(host(1), "", 0)}, BatchCommandsMax+1)}} {
 		w.want(Internal, c)
 	}
 	if w.s.anomalies != anomalies+4 {
@@ -218,7 +218,7 @@ func TestBind_V6_HintOfLength(t *testing.T) {
 // The first IA of a machine gets the reservation, and a second IA gets something else. Other clients get
 // nothing that overlaps a reserved prefix.
 func TestBind_V6_Reserved_P5(t *testing.T) {
-	net := promises(hosts("2001:db8:67::/64"), 7, "2001:db8:67::100", "2001:db8:1000:800::/56")
+	net := pinnedBefore(hosts("2001:db8:67::/64"), 7, "2001:db8:67::100", "2001:db8:1000:800::/56")
 	w := new6(t, net, delegated("2001:db8:1000::/52", 60))
 	first, second := w.must(rapid6(host(7, 1), "", 0)).Lease, w.must(rapid6(host(7, 2), "", 0)).Lease
 	if first.Addr != addr("2001:db8:67::100") || second.Addr == first.Addr {
@@ -304,7 +304,7 @@ func TestBind_V6_Refused(t *testing.T) {
 // TestBind_V6_Firmware: a boot loader uses a new IAID at each start. Its lease passes to the operating
 // system, but only on the same machine (W-024).
 func TestBind_V6_Firmware(t *testing.T) {
-	w := new6(t, promises(hosts("2001:db8:67::/64"), 7, "2001:db8:67::100", ""))
+	w := new6(t, pinnedBefore(hosts("2001:db8:67::/64"), 7, "2001:db8:67::100", ""))
 	loader := host(7, 0xdead)
 	loader.Firmware = true
 	w.must(rapid6(loader, "", 0))

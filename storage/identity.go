@@ -96,7 +96,7 @@ func (s *State) clientAt(c *Client, link *config.Link, relayInfo string, classes
 	if c.CHAddr != "" {
 		out.hardware = lease.HardwareKey(c.HType, []byte(c.CHAddr))
 	}
-	out.shown = s.config.Shown(out.key, out.hardware, relayInfo, classes)
+	out.shown = s.config.IdentityOf(out.key, out.hardware, relayInfo, classes)
 	out.reservation, _ = link.ReservationFor(&out.shown)
 	out.classes = classesOf(c.Classes, out.reservation != nil)
 	return out
@@ -155,15 +155,15 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 		return true
 	}
 	mine, ok := sub.DeviceFor(&c.shown)
-	if !ok || !c.s.before(feature.Promise) && mine.Address.IsValid() && mine.Address != l.Addr {
+	if !ok || !c.s.before(feature.FirmLeases) && mine.Address.IsValid() && mine.Address != l.Addr {
 		return false // The identifiers of a reservation with an address share only that address.
 	}
-	if !c.s.before(feature.Grantees) && !mine.Address.IsValid() && !l.Has(c.htype, c.chaddr) {
+	if !c.s.before(feature.PinnedClients) && !mine.Address.IsValid() && !l.Has(c.htype, c.chaddr) {
 		return false // A reservation without an address may give its settings to several machines.
 	}
-	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
+	holder := c.s.config.IdentityOf(l.Client, l.Hardware(), "", nil)
 	theirs, ok := sub.DeviceFor(&holder)
-	return ok && theirs.Is(mine) && (c.s.before(feature.Grantees) || c.sharesReservation(sub.Link, &holder))
+	return ok && theirs.Is(mine) && (c.s.before(feature.PinnedClients) || c.sharesReservation(sub.Link, &holder))
 }
 
 // isOtherCard reports whether the holder of l is a reserved device, and the client sends from another card,
@@ -174,7 +174,7 @@ func (c *linkClient) isOtherCard(sub *config.CompiledSubnet, l *lease.Lease) boo
 		return false
 	}
 	r, reserved := sub.ReservationAt(l.Addr)
-	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
+	holder := c.s.config.IdentityOf(l.Client, l.Hardware(), "", nil)
 	theirs, _ := sub.Link.ReservationFor(&holder)
 	protected := theirs != nil && (reserved || theirs.Address.IsValid())
 	if c.s.before(feature.MovedCards) {
@@ -187,7 +187,7 @@ func (c *linkClient) isOtherCard(sub *config.CompiledSubnet, l *lease.Lease) boo
 // and classes. DeviceFor alone overlooks that a record, or a reservation in another subnet of the link, can
 // take precedence for one of them, such as a guest on the card of a reserved host.
 func (c *linkClient) sharesReservation(link *config.Link, holder *config.ClientIdentity) bool {
-	mine, _ := link.ReservationFor(new(c.s.config.Shown(c.key, c.hardware, "", nil)))
+	mine, _ := link.ReservationFor(new(c.s.config.IdentityOf(c.key, c.hardware, "", nil)))
 	theirs, _ := link.ReservationFor(holder)
 	return mine.Is(theirs)
 }
@@ -204,14 +204,14 @@ func (c *linkClient) presents(l *lease.Lease) bool {
 // lease. Without a certain lease, it may have given a reserved address to a rival.
 func (c *linkClient) mayBeAnothers(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	switch {
-	case c.s.before(feature.Grantees):
+	case c.s.before(feature.PinnedClients):
 		return false
 	case !isKept(sub, l) || l.FreeFrom() <= c.s.clock:
 		return c.hasRivals()
 	case c.presents(l):
 		return false
 	}
-	reserved, _, _ := c.promised()
+	reserved, _, _ := c.reservedUnit()
 	return !l.Has(c.htype, c.chaddr) || reserved != l.Addr && !l.BOOTP && !c.bootp
 }
 
@@ -264,7 +264,7 @@ func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	if r == nil || !r.OneDevice || r.Subnet != sub && !c.router {
 		return false
 	}
-	if a, bits, ok := c.promised(); !ok || a != l.Addr || bits != l.Bits {
+	if a, bits, ok := c.reservedUnit(); !ok || a != l.Addr || bits != l.Bits {
 		return false
 	}
 	holder := c.s.config.Holder(l)

@@ -78,7 +78,7 @@ func judgeUnentitledHolder(k *candidate) judgement {
 	case k.reserved.IsValid(): // V4-158
 		return judgement{refusal: Moved, detail: movedTo + k.reserved.String()}
 	case k.movesOn: // V4-146
-	case k.booked >= PromiseMin: // P5, V4-079
+	case k.booked >= LeaseTimeMin: // P5, V4-079
 		return judgement{runsOut: true}
 	case k.held:
 		return judgement{refusal: HolderWaits, detail: "the client is no longer entitled to the address"} // P13

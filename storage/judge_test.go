@@ -36,9 +36,9 @@ func TestJudge(t *testing.T) {
 		{"rebinds and is adopted", candidate{mode: Rebinding, entitlement: pool, free: true, adoptable: true}, Granted},
 
 		{"P5 reserved to another meanwhile", candidate{mode: Renewing, entitlement: taken, own: true, held: true, free: true,
-			lease: bound, booked: PromiseMin}, Granted},
+			lease: bound, booked: LeaseTimeMin}, Granted},
 		{"P13 the same, nothing left", candidate{mode: Renewing, entitlement: taken, own: true, held: true, free: true,
-			lease: bound, booked: PromiseMin - 1}, HolderWaits},
+			lease: bound, booked: LeaseTimeMin - 1}, HolderWaits},
 		{"the same, others can have it", candidate{mode: Renewing, entitlement: taken, own: true, free: true, lease: bound}, Reserved},
 		{"the same, out of the pool", candidate{mode: Renewing, entitlement: none, own: true, free: true, lease: bound}, NotInPool},
 		{"the same, only on offer", candidate{mode: Selecting, entitlement: none, own: true, held: true, free: true, lease: offered}, NotInPool},

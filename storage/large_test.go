@@ -63,7 +63,7 @@ func crowd(tb testing.TB, n int, sub config.Subnet) *State {
 		c, since := customer(i), lease.Instant(i%3600)
 		s.leases.Put(lease.Lease{
 			Addr: vastAddr(i), Client: c.Key, Status: lease.Bound, Booked: lease.Genesis + 7200 + since,
-			Reusable: lease.Genesis + 7500 + since, Start: lease.Genesis, Last: lease.Genesis, Told: 3600,
+			Reusable: lease.Genesis + 7500 + since, Start: lease.Genesis, Last: lease.Genesis, AckedTime: 3600,
 			HType: c.HType, CHAddr: c.CHAddr, Hostname: c.Hostname, RelayInfo: c.RelayInfo,
 		})
 	}

@@ -251,8 +251,8 @@ func TestOffer_V4_106_V4_107(t *testing.T) {
 	const a, b = "10.67.0.12", "10.67.0.13"
 	w := newWorld(t, office())
 	r := w.must(Offer{Client: client(1), Link: link, Wish: addr(a)})
-	if r.Lease.Addr != addr(a) || r.Lease.Status != lease.Offered || r.Lease.Withheld != w.s.clock+120 || r.Told != 3600 {
-		t.Errorf("offered %+v, told %d", r.Lease, r.Told)
+	if r.Lease.Addr != addr(a) || r.Lease.Status != lease.Offered || r.Lease.Withheld != w.s.clock+120 || r.AckedTime != 3600 {
+		t.Errorf("offered %+v, told %d", r.Lease, r.AckedTime)
 	}
 	if again := w.must(Offer{Client: client(1), Link: link, Wish: addr(b)}); again.Lease.Addr != addr(a) {
 		t.Errorf("offered %v, then %v (V4-107)", addr(a), again.Lease.Addr)

@@ -80,7 +80,7 @@ var commandLevels = []levelRow{
 	kind[PauseSource](feature.Sources, "a reservation source"),
 	kind[PutSourceKey](feature.Sources, "a reservation source"),
 	when(feature.Sources, "a reservation source", ChangeReservations.bySource),
-	when(feature.Promise, "a conditional deletion", func(c DeleteLease) bool { return c.Seen != Stage{} }),
+	when(feature.FirmLeases, "a conditional deletion", func(c DeleteLease) bool { return c.Seen != Stage{} }),
 	when(feature.Rooms, "a room or a witness", func(c Found) bool { return c.Node.placed() }),
 	when(feature.Rooms, "a room or a witness", func(c PutNode) bool { return c.Node.placed() }),
 	when(feature.Rooms, "a room or a witness", func(c UseToken) bool { return c.Node.placed() }),
@@ -90,10 +90,10 @@ var commandLevels = []levelRow{
 	when(feature.NodeAddresses6, "a node with IPv6", func(c UseToken) bool { return c.Node.hasIPv6() }),
 	when(feature.NodeAddresses6, "a node with IPv6", func(c ReplaceNode) bool { return c.Node.hasIPv6() }),
 
-	kind[BeginRecovery](feature.Rivals, "a recovery after a take-over"),
-	kind[EndWaits](feature.Alone, "a reservation without a quorum"),
-	kind[ForgetOldMembers](feature.Rivals, "the search for old nodes"),
-	when(feature.Rivals, "the search for old nodes", func(c RemoveNode) bool { return c.Sought }),
+	kind[BeginRecovery](feature.TakeOverRecovery, "a recovery after a take-over"),
+	kind[EndWaits](feature.WithoutQuorum, "a reservation without a quorum"),
+	kind[ForgetOldMembers](feature.TakeOverRecovery, "the search for old nodes"),
+	when(feature.TakeOverRecovery, "the search for old nodes", func(c RemoveNode) bool { return c.Sought }),
 
 	when(feature.Recoveries, "the return after a take-over",
 		func(c EndRecovery) bool { return c.TookOver != 0 }),

@@ -156,7 +156,7 @@ func TestBind_V6_NextSystemOnTheCard_P5_P1(t *testing.T) {
 			had := w.must(onPort(takeReserved(c.first), "east", "sw")).Lease
 			r := w.do(onPort(takeReserved(c.next), "east", "sw"))
 			want := pick(InUse, c.want)
-			if c.first.Key.DUID() != c.next.Key.DUID() && w.s.level >= feature.Promise {
+			if c.first.Key.DUID() != c.next.Key.DUID() && w.s.level >= feature.FirmLeases {
 				want = InUse // Another DUID needs identity.card-handover (V6-040).
 			}
 			if (r.Refusal == Granted) != (want == Granted) || w.lease(reservedSix).Booked < had.Booked {

@@ -15,7 +15,7 @@ func (c *Client) machine() lease.Machine { return lease.Machine{Client: c.Key, C
 
 // changesMachine reports whether the log must learn that c uses l, a running lease of another identity.
 func (s *State) changesMachine(l *lease.Lease, c *Client) bool {
-	return !s.before(feature.Promise) && l.Status == lease.Bound && l.Booked > s.clock &&
+	return !s.before(feature.FirmLeases) && l.Status == lease.Bound && l.Booked > s.clock &&
 		!pinned.SameMachine(l.Machine(), c.machine(), l.Varies || c.Varies)
 }
 

@@ -17,7 +17,7 @@ func TestNodeAddresses6_NoClientGetsThem(t *testing.T) {
 	const own = "2001:db8:67::b"
 	for name, subnet := range map[string]*config.CompiledSubnet{
 		"from a pool": hosts("2001:db8:67::8/126"),
-		"reserved":    promises(hosts("2001:db8:67::8/126"), 1, own, ""),
+		"reserved":    pinnedBefore(hosts("2001:db8:67::8/126"), 1, own, ""),
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := new6(t, subnet)

@@ -27,10 +27,10 @@ func (s *State) leavesReservation(sub *config.CompiledSubnet, before, after *lea
 // address by a reservation, and still blocks it, but the address is now reserved for another device.
 func (v View) Replaced(l *lease.Lease) bool {
 	granted := l.Status == lease.Bound || l.Status == lease.Released
-	if !l.Reserved || !granted || l.FreeFrom() <= v.s.clock || !v.s.isPromisedAway(l) {
+	if !l.Reserved || !granted || l.FreeFrom() <= v.s.clock || !v.s.isReservedForOther(l) {
 		return false
 	}
 	sub, _ := v.s.config.SubnetOf(l.Addr)
-	gone := olddevice.Statement{Form: olddevice.BySetting, Now: olddevice.ReservationAt(v, l)}
+	gone := olddevice.Declaration{Form: olddevice.BySetting, Now: olddevice.ReservationAt(v, l)}
 	return sub.Link.Identity.OldDeviceGone && gone.Covers(v, l)
 }

@@ -72,8 +72,8 @@ func TestOwnAddresses_ALeaseDrains_P5_P13(t *testing.T) {
 	}
 	w.after(4000, Tick{})
 	r = w.want(Granted, bindIn(Renewing, 1, own))
-	if r.Lease.Booked != before.Booked || r.Told != w.s.clock.Until(before.Booked) {
-		t.Errorf("told %d, booked %d; want what is left until %d", r.Told, r.Lease.Booked, before.Booked)
+	if r.Lease.Booked != before.Booked || r.AckedTime != w.s.clock.Until(before.Booked) {
+		t.Errorf("told %d, booked %d; want what is left until %d", r.AckedTime, r.Lease.Booked, before.Booked)
 	}
 	w.after(w.s.clock.Until(before.Booked)-1, Tick{})
 	w.want(HolderWaits, bindIn(Renewing, 1, own))

@@ -42,21 +42,21 @@ func (s *State) pruneEnded() {
 	}
 }
 
-// promisesAt returns the promises for some addresses, as the waits that they would become.
-func (s *State) promisesAt(addresses []netip.Addr) (out []pinned.Wait) {
+// pinnedAmong returns the promises for some addresses, as the waits that they would become.
+func (s *State) pinnedAmong(addresses []netip.Addr) (out []pinned.Wait) {
 	for _, a := range addresses {
-		if p := s.promiseAt(a); p.Lease > 0 {
-			p.Grantees = p.Grantees[:min(1, len(p.Grantees))]
-			out = append(out, pinned.Wait{Addr: a, Promise: p, Since: s.clock, Until: lease.Never})
+		if p := s.pinnedAt(a); p.Lease > 0 {
+			p.Clients = p.Clients[:min(1, len(p.Clients))]
+			out = append(out, pinned.Wait{Addr: a, Address: p, Since: s.clock, Until: lease.Never})
 		}
 	}
 	return out
 }
 
-// endPromises begins a wait for each result of promisesAt that the state no longer covers.
-func (s *State) endPromises(before []pinned.Wait) {
+// unpin begins a wait for each result of pinnedAmong that the state no longer covers.
+func (s *State) unpin(before []pinned.Wait) {
 	before = slices.DeleteFunc(before, func(w pinned.Wait) bool {
-		return !s.ended.Begin(w.Addr, w.Promise, s.promiseAt(w.Addr))
+		return !s.ended.Begin(w.Addr, w.Address, s.pinnedAt(w.Addr))
 	})
 	for i := range before {
 		before[i].Change = s.revision + s.reservations.Revision
@@ -66,18 +66,18 @@ func (s *State) endPromises(before []pinned.Wait) {
 	}
 }
 
-// promisesAtRisk returns the promises that the configuration next may end. The reservations are many, so only
+// pinnedAtRisk returns the promises that the configuration next may end. The reservations are many, so only
 // those on the changed links count, and all of these only if next changes the rules of a link.
-func (s *State) promisesAtRisk(next *config.Compiled) []pinned.Wait {
-	if s.config == nil || !s.config.Config.ServesAlone() {
+func (s *State) pinnedAtRisk(next *config.Compiled) []pinned.Wait {
+	if s.config == nil || !s.config.Config.ServesWithoutQuorum() {
 		return nil
 	}
-	changed := aloneSubnets(crosscheck.ChangedLinks(s.config, next))
+	changed := noQuorumSubnets(crosscheck.ChangedLinks(s.config, next))
 	switch {
 	case len(changed) == 0:
 		return nil
 	case !s.config.KeepsRules(next):
-		return s.promisesAt(append(changed.only(ViewOf(s).ReservedAddresses()), s.recordedIn(changed)...))
+		return s.pinnedAmong(append(changed.only(ViewOf(s).ReservedAddresses()), s.recordedIn(changed)...))
 	}
 	addresses := changed.only(next.Reassigned(s.config))
 	slices.SortFunc(addresses, netip.Addr.Compare)
@@ -85,14 +85,14 @@ func (s *State) promisesAtRisk(next *config.Compiled) []pinned.Wait {
 	for i := range next.Config.Reservations { // Any other reservation can outrank a global one.
 		addresses = append(addresses, next.Config.Reservations[i].Address)
 	}
-	return s.promisesAt(changed.only(addresses))
+	return s.pinnedAmong(changed.only(addresses))
 }
 
 // subnetSet holds the prefixes of subnets in ascending order.
 type subnetSet []netip.Prefix
 
-// aloneSubnets returns the subnets of these links that have without-quorum. A link may be listed twice.
-func aloneSubnets(links []*config.Link) (out subnetSet) {
+// noQuorumSubnets returns the subnets of these links that have without-quorum. A link may be listed twice.
+func noQuorumSubnets(links []*config.Link) (out subnetSet) {
 	seen := map[*config.Link]bool{}
 	for _, l := range links {
 		if seen[l] {
@@ -141,16 +141,16 @@ func (s *State) touchedBy(records []reservation.Record) subnetSet {
 			links = append(links, sub.Link)
 		}
 	}
-	return aloneSubnets(links)
+	return noQuorumSubnets(links)
 }
 
-// riskAllPromises returns all promises, before a change that has no revision of its own.
-func (s *State) riskAllPromises() []pinned.Wait {
-	if !s.config.Config.ServesAlone() {
+// allPinned returns all promises, before a change that has no revision of its own.
+func (s *State) allPinned() []pinned.Wait {
+	if !s.config.Config.ServesWithoutQuorum() {
 		return nil
 	}
 	s.reservations.Revision++ // An earlier confirmation must not count for these waits.
-	return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
+	return s.pinnedAmong(s.appendRecorded(ViewOf(s).ReservedAddresses()))
 }
 
 func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {
@@ -160,9 +160,9 @@ func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {
 	return addresses
 }
 
-// promisesOf returns the promises that may end if these records are stored or deleted.
-func (s *State) promisesOf(records []reservation.Record) []pinned.Wait {
-	if !s.config.Config.ServesAlone() {
+// pinnedOf returns the promises that may end if these records are stored or deleted.
+func (s *State) pinnedOf(records []reservation.Record) []pinned.Wait {
+	if !s.config.Config.ServesWithoutQuorum() {
 		return nil
 	}
 	addresses := s.contested(records, s.touchedBy(records))
@@ -171,7 +171,7 @@ func (s *State) promisesOf(records []reservation.Record) []pinned.Wait {
 			addresses = append(addresses, r.Address)
 		}
 	}
-	return s.promisesAt(addresses)
+	return s.pinnedAmong(addresses)
 }
 
 // awaited reports whether a node may still give a to another device than this client. That holds even for the
@@ -200,7 +200,7 @@ func judgeAwaited(k *candidate) judgement {
 		return judgement{refusal: InUse, detail: awaitedWords}
 	case k.reserved.IsValid() && !k.uncertain: // V4-158
 		return judgement{refusal: Moved, detail: movedTo + k.reserved.String()}
-	case k.sameIdentity && k.lease.Status == lease.Bound && k.booked >= PromiseMin && !k.uncertain:
+	case k.sameIdentity && k.lease.Status == lease.Bound && k.booked >= LeaseTimeMin && !k.uncertain:
 		return judgement{runsOut: true}
 	}
 	return judgement{refusal: HolderWaits, detail: awaitedWords}
@@ -210,16 +210,16 @@ func judgeAwaited(k *candidate) judgement {
 // judgeAwaited.
 func (c *linkClient) runsOut(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return l.Status == lease.Bound && l.Restored == lease.NotRestored && !c.bootp &&
-		c.s.clock.Until(l.Booked) >= PromiseMin && c.presents(l) && c.holds(sub, l)
+		c.s.clock.Until(l.Booked) >= LeaseTimeMin && c.presents(l) && c.holds(sub, l)
 }
 
 // awaitedWords is the reason why a client does not get such an address.
 const awaitedWords = "its former reservation was served without a quorum, and a node may still serve it"
 
-// promisedAway reports whether a node may give a to another device than this client, now or in a wait.
-func (c *linkClient) promisedAway(a netip.Addr) bool {
+// pinnedToOther reports whether a node may give a to another device than this client, now or in a wait.
+func (c *linkClient) pinnedToOther(a netip.Addr) bool {
 	own := c.reservation != nil && c.reservation.Address == a
-	return c.s.config.Standing(a).Lease > 0 && !own || c.awaited(a)
+	return c.s.config.Pinned(a).Lease > 0 && !own || c.awaited(a)
 }
 
 // endHold ends the confirmed waits that are only for the client of l, because an operator states that it is
@@ -231,7 +231,7 @@ func (s *State) endHold(l *lease.Lease) {
 	device := s.config.Ranked(new(s.config.Holder(l)))
 	s.setEnded(s.ended.Without(func(w pinned.Wait) bool {
 		return w.Addr == l.Addr && !w.Open() && !w.Bars(device) &&
-			(len(w.Grantees) == 0 || w.Grants(l.Machine(), true))
+			(len(w.Clients) == 0 || w.Grants(l.Machine(), true))
 	}))
 }
 
@@ -242,10 +242,10 @@ func (s *State) isNodes(a netip.Addr) bool {
 		return false
 	}
 	l, has := s.leases.Get(a)
-	if !has || l.Booked == 0 || s.config.Standing(a).Lease == 0 {
+	if !has || l.Booked == 0 || s.config.Pinned(a).Lease == 0 {
 		return true
 	}
-	_, forHolder := s.promise(&l)
+	_, forHolder := s.reservedFor(&l)
 	return !forHolder
 }
 
@@ -271,22 +271,23 @@ func (s *State) dropEndedLeases(before []netip.Addr) {
 	}
 }
 
-// mayServeAlone reports whether the state shows no other client than the device of p on address a.
-func (s *State) mayServeAlone(a netip.Addr, p pinned.Promise) bool {
+// mayServeWithoutQuorum reports whether the state shows no other client than the device of p on address a.
+func (s *State) mayServeWithoutQuorum(a netip.Addr, p pinned.Address) bool {
 	l, has := s.leases.Get(a)
-	booked := has && l.FreeFrom() > s.clock && (l.Status == lease.Declined || s.isPromisedAway(&l))
+	booked := has && l.FreeFrom() > s.clock && (l.Status == lease.Declined || s.isReservedForOther(&l))
 	awaited := s.barred(a, p.Device)
 	return !booked && !awaited && !s.isNodes(a)
 }
 
-// Promises returns the addresses that a node may serve from this state alone. It reads every reservation.
-func (v View) Promises() map[netip.Addr]pinned.Promise {
-	out := map[netip.Addr]pinned.Promise{}
-	if v.s.config == nil || !v.s.config.Config.ServesAlone() {
+// PinnedAddresses returns the addresses that a node may serve from this state alone. It reads every
+// reservation.
+func (v View) PinnedAddresses() map[netip.Addr]pinned.Address {
+	out := map[netip.Addr]pinned.Address{}
+	if v.s.config == nil || !v.s.config.Config.ServesWithoutQuorum() {
 		return out
 	}
 	for _, a := range v.s.appendRecorded(v.ReservedAddresses()) {
-		if p := v.s.promiseAt(a); len(p.Grantees) > 0 && v.s.mayServeAlone(a, p) {
+		if p := v.s.pinnedAt(a); len(p.Clients) > 0 && v.s.mayServeWithoutQuorum(a, p) {
 			out[a] = p
 		}
 	}
@@ -312,7 +313,7 @@ func (v View) Reserved(c *Client, link string, asked lease.Seconds) (lease.Lease
 	// A recovery waits only for the usual lease time, because no backup shows these leases.
 	told := min(v.s.leaseTime(q.effective(e), e, asked), v.s.leaseTime(q.effective(e), e, 0))
 	return lease.Lease{
-		Addr: a, Client: c.Key, Status: lease.Bound, Told: told, HType: c.HType,
+		Addr: a, Client: c.Key, Status: lease.Bound, AckedTime: told, HType: c.HType,
 		CHAddr: c.CHAddr, Hostname: c.Hostname, RelayInfo: c.RelayInfo,
 	}, e.allowed
 }
@@ -338,7 +339,7 @@ func (p *parser) ended() pinned.Waits {
 			w.Device = append(w.Device, p.text())
 		}
 		if holder := (lease.Machine{Client: lease.Key(p.text()), CHAddr: p.text()}); holder.Client != "" {
-			w.Grantees = []lease.Machine{holder}
+			w.Clients = []lease.Machine{holder}
 		}
 		w.Lease, w.Change = lease.Seconds(p.uint32()), p.uvarint()
 		w.Since, w.Until = lease.Instant(p.varint()), lease.Instant(p.varint())

@@ -114,9 +114,9 @@ func (r racks) changes() (out []ReservationChange) {
 }
 
 // wholeSite returns the promises that c may end, without regard to links, and the refusal of a split card.
-func (r racks) wholeSite(c Command) (promises []pinned.Wait, refusal string) {
+func (r racks) wholeSite(c Command) (pinnedBefore []pinned.Wait, refusal string) {
 	s := r.s
-	everywhere := aloneSubnets(s.config.Links)
+	everywhere := noQuorumSubnets(s.config.Links)
 	if c, ok := c.(ChangeReservations); ok {
 		records, _ := s.planReservations(c.Changes)
 		addresses := s.contested(records, everywhere)
@@ -124,7 +124,7 @@ func (r racks) wholeSite(c Command) (promises []pinned.Wait, refusal string) {
 			stored, _ := s.reservations.Get(record.Number)
 			addresses = append(addresses, stored.Address)
 		}
-		return s.promisesAt(addresses), ""
+		return s.pinnedAmong(addresses), ""
 	}
 	next, _, why := compile(c.(SetConfig).Config, s.level)
 	if why != "" || s.whyClashes(next) != "" {
@@ -137,8 +137,8 @@ func (r racks) wholeSite(c Command) (promises []pinned.Wait, refusal string) {
 			addresses = append(addresses, global.Address)
 		}
 	}
-	promises = s.promisesAt(addresses)
-	return promises, s.whySplitBy(next.Beside(s.reservations), slices.Concat(promises, s.ended.All()))
+	pinnedBefore = s.pinnedAmong(addresses)
+	return pinnedBefore, s.whySplitBy(next.Beside(s.reservations), slices.Concat(pinnedBefore, s.ended.All()))
 }
 
 func newRacks(t *testing.T, seed uint64) racks {
@@ -164,7 +164,7 @@ func TestApply_WaitsEqualThoseOfASearchOfTheWholeSite(t *testing.T) {
 				c = SetConfig{Expected: r.s.revision, Config: r.edit()}
 			}
 			before := r.s.ended
-			promises, refusal := r.wholeSite(c)
+			pinnedBefore, refusal := r.wholeSite(c)
 			result := r.apply(c)
 			if refusal != "" && result.Refusal == Granted {
 				t.Fatalf("seed %d, step %d: granted, want the refusal %q", seed, step, refusal)
@@ -174,7 +174,7 @@ func TestApply_WaitsEqualThoseOfASearchOfTheWholeSite(t *testing.T) {
 			}
 			got := r.s.ended
 			r.s.setEnded(before)
-			r.s.endPromises(promises)
+			r.s.unpin(pinnedBefore)
 			same := func(a, b pinned.Wait) bool {
 				a.Since = b.Since // The promises were read one entry earlier.
 				return reflect.DeepEqual(a, b)
@@ -203,7 +203,7 @@ func TestPromisesAtRisk_OnlyOnTheChangedLink(t *testing.T) {
 	c, _ := config.Unmarshal(r.s.text)
 	c.Subnets[2].WithoutQuorum.Lease = 300
 	next, _, _ := compile(c, Level)
-	got := r.s.promisesAtRisk(next)
+	got := r.s.pinnedAtRisk(next)
 	elsewhere := func(w pinned.Wait) bool { return !c.Subnets[2].Prefix.Contains(w.Addr) }
 	if len(got) == 0 || slices.ContainsFunc(got, elsewhere) {
 		t.Errorf("got %v, want the promises of %v", got, c.Subnets[2].Prefix)

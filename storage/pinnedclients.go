@@ -11,29 +11,29 @@ import (
 )
 
 // Many identities can match one reservation, and a node without a quorum does not learn that a change has
-// made them separate clients. So it serves only the grantees: the identities that have had the booking of the
-// address (design/alone.md#who-is-served).
+// made them separate clients. So it serves only the pinned clients: the identities that have had the booking
+// of the address (design/alone.md#who-is-served).
 
-// promiseAt returns the promise for address a, or the zero Promise. It leaves out the holder and the
+// pinnedAt returns the promise for address a, or the zero Promise. It leaves out the holder and the
 // identifiers for which another reservation takes precedence.
-func (s *State) promiseAt(a netip.Addr) pinned.Promise {
-	p := s.config.Standing(a)
+func (s *State) pinnedAt(a netip.Addr) pinned.Address {
+	p := s.config.Pinned(a)
 	if p.Lease == 0 {
 		return p
 	}
 	if l, _ := s.leases.Get(a); wasGranted(&l) && s.reservesFor(l.Machine(), a) {
-		first := p.Grantees
-		p.Grantees = slices.AppendSeq([]lease.Machine{l.Machine()}, l.Earlier.All())
+		first := p.Clients
+		p.Clients = slices.AppendSeq([]lease.Machine{l.Machine()}, l.Earlier.All())
 		if l.Firmware && len(first) > 0 && first[0].CHAddr == l.CHAddr { // No system has had this lease yet.
-			p.Grantees = append(p.Grantees, first...)
+			p.Clients = append(p.Clients, first...)
 		}
 		if l.Varies {
-			p.Grantees = append(p.Grantees, lease.Machine{Client: l.Hardware(), CHAddr: l.CHAddr})
+			p.Clients = append(p.Clients, lease.Machine{Client: l.Hardware(), CHAddr: l.CHAddr})
 		}
 	} else if !s.reservesFor(p.Holder(), a) {
-		p.Grantees = nil
+		p.Clients = nil
 	}
-	if len(p.Device) > 1 || p.Grantees == nil { // The only identifier cannot be outranked without the holder.
+	if len(p.Device) > 1 || p.Clients == nil { // The only identifier cannot be outranked without the holder.
 		p.Device = slices.DeleteFunc(p.Device, func(id string) bool {
 			m, ok := pinned.Showing(id)
 			return ok && !s.reservesFor(m, a)
@@ -42,11 +42,11 @@ func (s *State) promiseAt(a netip.Addr) pinned.Promise {
 	return p
 }
 
-// PromiseAt returns the promise for address a, even if a booking or a wait keeps nodes from serving it.
-func (v View) PromiseAt(a netip.Addr) pinned.Promise { return v.s.promiseAt(a) }
+// PinnedAt returns the promise for address a, even if a booking or a wait keeps nodes from serving it.
+func (v View) PinnedAt(a netip.Addr) pinned.Address { return v.s.pinnedAt(a) }
 
 // wasGranted reports whether the client of l has had the address, and not only an offer of it.
-func wasGranted(l *lease.Lease) bool { return l.Told > 0 || l.Status == lease.Bound }
+func wasGranted(l *lease.Lease) bool { return l.AckedTime > 0 || l.Status == lease.Bound }
 
 // shownBy returns the identifiers of m without a place or a class, because these never separate the clients
 // of a device's reservation (see holds).
@@ -71,12 +71,12 @@ func (s *State) reservesFor(m lease.Machine, a netip.Addr) bool { return s.addre
 // losing an identifier, a reservation can lose a client, or its firmware, to another reservation.
 func (s *State) bars(w *pinned.Wait, device []string) bool {
 	// A holder whose card is unknown may have another reservation through that card.
-	unknownCard := len(w.Grantees) > 0 && w.Holder().CHAddr == "" && len(device) > len(w.Device)
+	unknownCard := len(w.Clients) > 0 && w.Holder().CHAddr == "" && len(device) > len(w.Device)
 	if unknownCard && (s.cardsRankFirst() || slices.Contains(s.globalByID(), w.Addr)) {
 		return true
 	}
 	return w.Bars(device) || slices.ContainsFunc(w.Anchors(), func(m lease.Machine) bool {
-		return !s.reservesFor(m, w.Addr) || promisedCard{m.CHAddr, w.Addr}.isSplit(s)
+		return !s.reservesFor(m, w.Addr) || reservedCard{m.CHAddr, w.Addr}.isSplit(s)
 	})
 }
 
@@ -163,24 +163,25 @@ func (s *State) leasedIn(subnets subnetSet, matches func(lease.Lease) bool) (out
 // keepHolder must be called before a command may drop the client in the lease of a, and its result
 // afterwards. A node may still serve that client, so a wait remembers it.
 func (s *State) keepHolder(a netip.Addr) (done func()) {
-	before := s.promisesAt([]netip.Addr{a})
+	before := s.pinnedAmong([]netip.Addr{a})
 	return func() {
 		switch {
-		case len(before) == 0 || before[0].Holder() == s.promiseAt(a).Holder():
-		case before[0].Holder() == s.config.Standing(a).Holder(): // The reservation remembers its first grantee.
+		case len(before) == 0 || before[0].Holder() == s.pinnedAt(a).Holder():
+		case before[0].Holder() == s.config.Pinned(a).Holder():
+			// The reservation remembers its first pinned client.
 			s.regrants++
 		default:
 			s.reservations.Revision++ // An earlier confirmation must not count for this wait.
-			s.endPromises(before)
+			s.unpin(before)
 		}
 	}
 }
 
-// noteGrantee completes the earlier identities in l, which is about to be granted to c. The booking of a
+// notePinnedClient completes the earlier identities in l, which is about to be granted to c. The booking of a
 // promised address has no end, so they outlast a release and an expiry.
-func (s *State) noteGrantee(l *lease.Lease, k *candidate, c *Client) {
+func (s *State) notePinnedClient(l *lease.Lease, k *candidate, c *Client) {
 	was := &k.lease
-	if !k.subnet.WithoutQuorum.Reservations || k.pool != nil || s.config.Standing(k.addr).Lease == 0 {
+	if !k.subnet.WithoutQuorum.Reservations || k.pool != nil || s.config.Pinned(k.addr).Lease == 0 {
 		return
 	}
 	if k.own {

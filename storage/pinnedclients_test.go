@@ -114,7 +114,7 @@ func TestRestore_FirmwareGetsTheCertainLeaseOfItsReservedCard(t *testing.T) {
 }
 
 func TestBind_P1_AReservationWithoutAnAddressJoinsNoCards(t *testing.T) {
-	for level, shared := range map[uint32]bool{feature.Promise: true, Level: false} {
+	for level, shared := range map[uint32]bool{feature.FirmLeases: true, Level: false} {
 		w := newWorldAt(t, level, office(bothCards("")))
 		first, second := w.asks(client(1)).Lease.Addr, w.asks(client(2)).Lease.Addr
 		if (first == second) != shared {
@@ -173,7 +173,7 @@ func TestBind_P1_AGuestWithItsOwnReservationIsNotItsHost(t *testing.T) {
 		c.SharedNetworks = []config.SharedNetwork{{Name: "floor", Subnets: []netip.Prefix{record.Subnet, second.Prefix}}}
 	}
 	for level, want := range map[uint32]Refusal{
-		feature.Grantees - 1: Granted, feature.Grantees: InUse, Level: InUse,
+		feature.PinnedClients - 1: Granted, feature.PinnedClients: InUse, Level: InUse,
 	} {
 		w := newWorldAt(t, level, office(bothCards(aTerms)))
 		w.must(boots(guest))

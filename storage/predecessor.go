@@ -39,7 +39,7 @@ type OldMember struct {
 
 // OldMembers returns the nodes that this cluster looks for. Below level 6, the search ends with the recovery.
 func (v View) OldMembers() []OldMember {
-	if v.s.before(feature.Rivals) && !v.s.awaitsOldClients() {
+	if v.s.before(feature.TakeOverRecovery) && !v.s.awaitsOldClients() {
 		return nil
 	}
 	return slices.Clone(v.s.predecessor.members)
@@ -57,7 +57,7 @@ func (s *State) SetWarrant(clusterID string, warrant []byte) {
 	p := &s.predecessor
 	p.members = slices.Clone(p.members)
 	for i := range p.members {
-		if p.members[i].ClusterID == clusterID && !s.before(feature.Rivals) {
+		if p.members[i].ClusterID == clusterID && !s.before(feature.TakeOverRecovery) {
 			p.members[i].Warrant = string(warrant)
 		}
 	}
@@ -109,7 +109,7 @@ func (s *State) notePredecessor(wall int64) {
 	case p.unjudged != 0:
 		s.judgeBackup(wall)
 	case s.awaitsOldClients():
-	case s.before(feature.Rivals) && len(p.members) > 0:
+	case s.before(feature.TakeOverRecovery) && len(p.members) > 0:
 		*p = predecessor{}
 		s.settled.changed()
 	case len(p.bookings) > 0:

@@ -35,7 +35,7 @@ func (p *routers) edit() {
 	pd := delegated([]string{"2001:db8:1000::/53", "2001:db8:1000:400::/54"}[p.r.Intn(2)], length)
 	na := hosts("2001:db8:67::/124")
 	if p.r.Intn(3) == 0 {
-		promises(na, byte(p.r.Intn(6)), "2001:db8:67::5", []string{"", "2001:db8:1000:500::/56", "2001:db8:1000:480::/58"}[p.r.Intn(3)])
+		pinnedBefore(na, byte(p.r.Intn(6)), "2001:db8:67::5", []string{"", "2001:db8:1000:500::/56", "2001:db8:1000:480::/58"}[p.r.Intn(3)])
 	}
 	p.serve6(na, pd)
 }
@@ -104,7 +104,7 @@ func (p *routers) step() {
 				if l, _ := p.s.leases.Get(part.Lease.Addr); l.Client != part.Lease.Client || l.Bits != part.Lease.Bits {
 					p.t.Fatalf("%+v was granted, and there is %+v", part.Lease, l)
 				}
-				p.told(&part.Lease, part.Told, "committed")
+				p.told(&part.Lease, part.AckedTime, "committed")
 			}
 		}
 	case k < 12:
@@ -142,7 +142,7 @@ func (p *routers) renewLocally(c Client, l lease.Lease, asked lease.Seconds) {
 	if !ok {
 		told = remaining
 	}
-	if ok || remaining >= PromiseMin {
+	if ok || remaining >= LeaseTimeMin {
 		p.told(&known, told, "renewed locally")
 	}
 	if extend {

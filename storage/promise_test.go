@@ -126,7 +126,7 @@ func (p *promise) step() {
 	case k < 7:
 		r := p.propose(Bind{Client: c, Link: link, Addr: a, Mode: Mode(1 + p.r.Intn(4)), AskedLease: asked})
 		if r.Refusal == Granted {
-			p.told(n, r.Lease.Addr, r.Told, "committed")
+			p.told(n, r.Lease.Addr, r.AckedTime, "committed")
 		}
 	case k < 11:
 		p.renewLocally(n, client(n), a, asked)
@@ -166,7 +166,7 @@ func (p *promise) renewLocally(n byte, c Client, a netip.Addr, asked lease.Secon
 	switch {
 	case ok:
 		p.told(n, a, told, "renewed locally")
-	case remaining >= PromiseMin:
+	case remaining >= LeaseTimeMin:
 		p.told(n, a, remaining, "renewed without a quorum")
 	}
 	if extend {

@@ -20,8 +20,8 @@ func (s *State) provisional(l *lease.Lease) bool {
 	return l.Terms == lease.Firm && l.FirmUntil > s.clock
 }
 
-// unpromised reports whether no node can have repeated the booking of l to a client that boots.
-func (s *State) unpromised(l *lease.Lease) bool {
+// unreserved reports whether no node can have repeated the booking of l to a client that boots.
+func (s *State) unreserved(l *lease.Lease) bool {
 	return !s.before(feature.Provisional) && (s.provisional(l) || s.mayRevoke(l))
 }
 

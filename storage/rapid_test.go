@@ -14,7 +14,7 @@ func TestBind_V4_111_Rapid(t *testing.T) {
 	rapid := func(n byte, addr string) Bind { return bindIn(Rapid, n, addr) }
 	w := newWorld(t, office())
 	first := w.must(rapid(1, a))
-	if first.Lease.Addr != addr(a) || first.Lease.Status != lease.Bound || first.Told != 3600 {
+	if first.Lease.Addr != addr(a) || first.Lease.Status != lease.Bound || first.AckedTime != 3600 {
 		t.Fatalf("got %+v, want %s bound for an hour", first, a)
 	}
 	if again := w.must(rapid(1, b)); again.Lease.Addr != addr(a) {

@@ -63,7 +63,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	}
 	s.recompile()
 	s.closePools(wall)
-	clock := s.useHindsight()
+	clock := s.useRestoreEvidence()
 	s.keepBookings(s.dated.latest(wall, clock))
 	s.identity = identity{
 		clusterID: f.ClusterID, caCert: bytes.Clone(f.CACert), caKey: bytes.Clone(f.CAKey), uuid: s.known6.duid[2:],
@@ -74,7 +74,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	s.noteIdentity()
 	s.nodes, s.tokens, s.formers, s.declines = nil, nil, nil, nil
 	s.buckets, s.epoch = [lease.Buckets]NodeID{}, 0
-	if s.before(feature.Promise) { // Such a node can store no predecessor.
+	if s.before(feature.FirmLeases) { // Such a node can store no predecessor.
 		s.judgeBackup(wall)
 		s.predecessor = predecessor{}
 	}
@@ -125,7 +125,7 @@ const uncommittedMax lease.Instant = 60
 // that their log was current have taken over in a term. It returns false once that command is applied. wall
 // is the wall time in seconds since 1970.
 func (v View) AfterTakeOver(term uint64, wall int64) (Command, bool) {
-	due := !v.s.before(feature.Rivals) && term > v.s.predecessor.tookOver
+	due := !v.s.before(feature.TakeOverRecovery) && term > v.s.predecessor.tookOver
 	return BeginRecovery{Term: term, Since: v.s.clock - min(v.s.clock, uncommittedMax), Wall: wall}, due
 }
 
@@ -224,8 +224,8 @@ func (s *State) recovering() bool { return s.clock < s.recovery }
 // awaitsOldClients is like recovering, but includes BOOTP clients.
 func (s *State) awaitsOldClients() bool { return s.recovering() || len(ViewOf(s).SlowPools()) > 0 }
 
-// promise reports whether the address of l is reserved, and whether it is reserved for the holder of l.
-func (s *State) promise(l *lease.Lease) (reserved, forHolder bool) {
+// reservedFor reports whether the address of l is reserved, and whether it is reserved for the holder of l.
+func (s *State) reservedFor(l *lease.Lease) (reserved, forHolder bool) {
 	if s.config == nil {
 		return false, false
 	}
@@ -239,9 +239,9 @@ func (s *State) promise(l *lease.Lease) (reserved, forHolder bool) {
 	return reserved, reserved && has && own.Is(r)
 }
 
-// isPromisedAway reports whether the address of l is reserved for a client other than its holder.
-func (s *State) isPromisedAway(l *lease.Lease) bool {
-	reserved, forHolder := s.promise(l)
+// isReservedForOther reports whether the address of l is reserved for a client other than its holder.
+func (s *State) isReservedForOther(l *lease.Lease) bool {
+	reserved, forHolder := s.reservedFor(l)
 	return reserved && !forHolder
 }
 
@@ -258,7 +258,7 @@ func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint
 		return true
 	}
 	r := c.reservation
-	promised, _, ok := c.promised()
+	promised, _, ok := c.reservedUnit()
 	if !ok || promised != a || len(r.Keys) == 0 && !r.OneDevice || c.s.isReassigned(a) {
 		return false
 	}

@@ -224,7 +224,7 @@ func TestRevive_P1_OutlastsWhatIsKnown(t *testing.T) {
 		t.Errorf("recovery until %d, and until %d after a second loss", want, end)
 	}
 	taken := take(5, "10.67.0.12")
-	taken.Left, taken.Told = 100*modelLease, 100*modelLease
+	taken.Left, taken.AckedTime = 100*modelLease, 100*modelLease
 	if end := revived(t, old.snapshot(), taken).view().Recovery(); end < usual+99*modelLease {
 		t.Errorf("recovery until %d, and until %d where a lease of a hundred times as much was taken in later", usual, end)
 	}
@@ -314,7 +314,7 @@ func one(t *rapid.T, r *rand.Rand, w *world, beliefs []belief, now lease.Instant
 		if result.Refusal != Granted {
 			return false
 		}
-		told = result.Told
+		told = result.AckedTime
 	}
 	for m := range beliefs {
 		if m != n && beliefs[m].addr == c.Addr && beliefs[m].until > now {

@@ -375,7 +375,7 @@ func (p *promise) stepAtPlace(n byte, shown map[lease.Lease]int) int {
 		r = p.apply(Extend{Addr: a, Key: c.Key, Classes: c.Classes, RelayInfo: c.RelayInfo})
 	default:
 		if r = p.apply(Bind{Client: c, Link: link, Addr: a, Mode: mode}); r.Refusal == Granted {
-			p.told(n, r.Lease.Addr, r.Told, "committed")
+			p.told(n, r.Lease.Addr, r.AckedTime, "committed")
 		}
 	}
 	// A renewal that bypasses the relay agent does not move the holder.
@@ -399,7 +399,7 @@ func (p *promise) stepAtPlace(n byte, shown map[lease.Lease]int) int {
 	case !relayed:
 		p.t.Fatalf("P5: client %d, of whom nobody knows where it is, got reserved %v", n, a)
 	}
-	id := p.s.config.Shown("", "", "\x01\x01"+string([]byte{byte(at + 1)}), []string{fmt.Sprint("port:", at+1)})
+	id := p.s.config.IdentityOf("", "", "\x01\x01"+string([]byte{byte(at + 1)}), []string{fmt.Sprint("port:", at+1)})
 	if !res.Shows(&id) {
 		p.t.Fatalf("P5: client %d, last at place %d, got %v, reserved for %v", n, at, a, res.Names())
 	}

@@ -92,8 +92,8 @@ func (s *State) keepBookings(latest lease.Instant) {
 		default:
 			l.Restored = lease.Uncertain
 		}
-		if booked := l.Booked; l.Status == lease.Bound && l.Reusable > s.clock && !s.isPromisedAway(&l) {
-			if s.raise(&l, l.Told, nil); p.unjudged != 0 {
+		if booked := l.Booked; l.Status == lease.Bound && l.Reusable > s.clock && !s.isReservedForOther(&l) {
+			if s.raise(&l, l.AckedTime, nil); p.unjudged != 0 {
 				l.Booked = booked
 			}
 		}
@@ -114,14 +114,14 @@ func (s *State) isFirmBooking(l *lease.Lease) bool {
 // judgeBackup decides which leases are certain, when the restored cluster first serves at wall time wall. The
 // configuration that it starts with may have been in force in the old cluster, too.
 func (s *State) judgeBackup(wall int64) {
-	if s.predecessor.unjudged < feature.Promise {
+	if s.predecessor.unjudged < feature.FirmLeases {
 		s.distrustRevocable(s.config)
 	}
 	s.predecessor.unjudged = 0
 	s.keepBookings(s.dated.latest(wall, s.clock))
 	s.dated = clockAnchor{}
 	s.noteWall(wall)
-	if !s.before(feature.Rivals) {
+	if !s.before(feature.TakeOverRecovery) {
 		s.predecessor.began = wall
 	}
 	s.settled.changed()
@@ -134,7 +134,7 @@ func (s *State) distrust(l lease.Lease) {
 }
 
 // isKept reports whether l, a lease in sub, is from a backup and proves that no other client got its address.
-// Below feature.Promise, a configuration that is applied after the restore can still make l revocable.
+// Below feature.FirmLeases, a configuration that is applied after the restore can still make l revocable.
 func isKept(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return l.Restored == lease.Certain && !revocable(sub, l)
 }

@@ -358,7 +358,7 @@ func TestRestOfBooking_P1(t *testing.T) {
 		c := client(n)
 		c.RelayInfo = "\x01\x02p1"
 		r, _ := w.view().RestOfBooking(&c, link, netip.Addr{}, 0, w.lease(aKnown).Booked-600)
-		return r.Told
+		return r.AckedTime
 	}
 	after := func(c Command) *world {
 		w := officeWithClient4(t)

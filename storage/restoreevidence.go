@@ -10,10 +10,10 @@ import (
 	"port67/storage/lease"
 )
 
-// hindsight holds what a restore has read besides the state that it restores. The old cluster may have
-// stopped in any of these other states, so the restore trusts only what they all agree on. hindsight exists
-// only until Prepare, and is in neither snapshots nor the digest.
-type hindsight struct {
+// restoreEvidence holds what a restore has read besides the state that it restores. The old cluster may have
+// stopped in any of these other states, so the restore trusts only what they all agree on. restore evidence
+// exists only until Prepare, and is in neither snapshots nor the digest.
+type restoreEvidence struct {
 	// future is the state after the entries that follow the restored moment; nil if there are none.
 	future *State
 	// gap is set if future has missed entries, so that its results may differ from those in the old cluster.
@@ -33,7 +33,7 @@ type hindsight struct {
 // configuration in it, so the recovery lasts until these leases end. An address that the entry gives to
 // another client becomes uncertain, even if it is reserved.
 func (s *State) Foresee(e Entry) {
-	h := &s.hindsight
+	h := &s.restoreEvidence
 	if h.future == nil && !h.gap {
 		h.future = s.clone()
 		h.gap = h.future == nil
@@ -49,7 +49,7 @@ func (s *State) Foresee(e Entry) {
 // ForeseeGap records that entries are missing before the next entry that is passed to Foresee.
 func (s *State) ForeseeGap() {
 	s.Foresee(Entry{})
-	s.hindsight.gap = true
+	s.restoreEvidence.gap = true
 }
 
 // clone returns an independent copy of s, or nil if s cannot be stored.
@@ -72,7 +72,7 @@ func (s *State) foreseeCommand(c Command) {
 		}
 		if compiled, _, why := compile(c.Config, Level); why == "" {
 			s.allowForConfig(compiled)
-			s.hindsight.proposed = compiled
+			s.restoreEvidence.proposed = compiled
 		}
 	case Bind:
 		s.foreseeLease(c.Addr, c.Bits, c.Client.Key, c.AskedLease)
@@ -96,7 +96,7 @@ func (s *State) foreseeLease(a netip.Addr, bits uint8, client lease.Key, asked l
 	if asked != 0 {
 		s.foreseeRequest(asked)
 	}
-	if l, _ := s.leases.Get(a); s.hindsight.gap && a.IsValid() && l.Client != client {
+	if l, _ := s.leases.Get(a); s.restoreEvidence.gap && a.IsValid() && l.Client != client {
 		s.contest(a, bits)
 	}
 }
@@ -110,7 +110,7 @@ func (s *State) foreseeRequest(asked lease.Seconds) {
 		everywhere = s.out(s.config, min(asked, s.config.Ceilings.Highest().Asked))
 		s.closeAll(everywhere)
 	}
-	h := &s.hindsight
+	h := &s.restoreEvidence
 	inForce := h.configInForce()
 	if inForce == nil || inForce == h.awaited.config && asked <= h.awaited.asked {
 		return
@@ -124,7 +124,7 @@ func (s *State) foreseeRequest(asked lease.Seconds) {
 
 // configInForce returns the configuration of the old cluster after the last foreseen entry, or nil if it is
 // unknown. After a gap, future refuses every configuration, so the last proposed one counts.
-func (h *hindsight) configInForce() *config.Compiled {
+func (h *restoreEvidence) configInForce() *config.Compiled {
 	if h.future == nil || h.gap && h.proposed != nil {
 		return h.proposed
 	}
@@ -136,8 +136,8 @@ func (s *State) contest(a netip.Addr, bits uint8) {
 	for _, l := range slices.Collect(s.leases.Overlapping(a, bits)) {
 		s.distrust(l)
 	}
-	if reserved, _ := s.promise(&lease.Lease{Addr: a, Bits: bits}); reserved {
-		s.hindsight.contested = append(s.hindsight.contested, a)
+	if reserved, _ := s.reservedFor(&lease.Lease{Addr: a, Bits: bits}); reserved {
+		s.restoreEvidence.contested = append(s.restoreEvidence.contested, a)
 	}
 }
 
@@ -146,10 +146,11 @@ func (s *State) allowForConfig(c *config.Compiled) {
 	grants := s.grantsUnder(c)
 	s.awaitCeilings(grants)
 	s.awaitRunning(c, s.longestRunning(c))
-	if grants.level < feature.Promise {
+	if grants.level < feature.FirmLeases {
 		s.distrustRevocable(c)
 	}
-	s.hindsight.contested = slices.Concat(s.hindsight.contested, c.Reassigned(s.config), s.overlapped(c))
+	s.restoreEvidence.contested = slices.Concat(s.restoreEvidence.contested, c.Reassigned(s.config),
+		s.overlapped(c))
 }
 
 // allowFor allows for the members, the clock and the stored reservations of another state of the old cluster.
@@ -157,7 +158,7 @@ func (s *State) allowFor(other *State) {
 	s.predecessor.addMembers(other)
 	s.dated = s.dated.later(other.dated)
 	for _, w := range other.ended.All() {
-		s.hindsight.contested = append(s.hindsight.contested, w.Addr)
+		s.restoreEvidence.contested = append(s.restoreEvidence.contested, w.Addr)
 	}
 	if other.reservations.Revision == s.reservations.Revision {
 		return
@@ -165,7 +166,7 @@ func (s *State) allowFor(other *State) {
 	for r := range s.reservations.All(0) {
 		o, ok := other.reservations.At(r.Address)
 		if !ok || !config.FromRecord(&o).SameClient(config.FromRecord(&r)) {
-			s.hindsight.contested = append(s.hindsight.contested, r.Address)
+			s.restoreEvidence.contested = append(s.restoreEvidence.contested, r.Address)
 		}
 	}
 }
@@ -179,11 +180,11 @@ func (s *State) allowForLeases(future *State) {
 		if l.Client == o.Client && l.Booked == o.Booked && s.isFirmBooking(&l) || o.Booked == 0 {
 			continue
 		}
-		if !s.hindsight.gap && future.isFirmBooking(&o) {
+		if !s.restoreEvidence.gap && future.isFirmBooking(&o) {
 			s.predecessor.bookings = append(s.predecessor.bookings, o)
 		}
 		// In IPv6, the systems that match one reservation are separate clients.
-		_, forHolder := s.promise(&o)
+		_, forHolder := s.reservedFor(&o)
 		if l.Client == o.Client || forHolder && o.Addr.Is4() && l.FreeFrom() <= s.clock {
 			continue
 		}
@@ -194,9 +195,10 @@ func (s *State) allowForLeases(future *State) {
 	}
 }
 
-// useHindsight applies all that the restore has read besides s, and returns the latest cluster time in it.
-func (s *State) useHindsight() (clock lease.Instant) {
-	h := &s.hindsight
+// useRestoreEvidence applies all that the restore has read besides s, and returns the latest cluster time in
+// it.
+func (s *State) useRestoreEvidence() (clock lease.Instant) {
+	h := &s.restoreEvidence
 	seen := s.config
 	for _, other := range h.earlier {
 		if s.allowFor(other); other.config != nil && other.config != seen {
@@ -210,6 +212,6 @@ func (s *State) useHindsight() (clock lease.Instant) {
 		s.allowForLeases(h.future)
 	}
 	s.reassign(func() []netip.Addr { return h.contested })
-	*h = hindsight{}
+	*h = restoreEvidence{}
 	return clock
 }

@@ -67,7 +67,7 @@ func TestHindsight_P1_ReservedAddresses(t *testing.T) {
 	reserved := newWorld(t, office(reservedFor(4))).backupAtNoon()
 	open := SetConfig{Expected: 1, Config: office()}
 	back := SetConfig{Expected: 2, Config: office(reservedFor(4))}
-	imported := TakeLease{Client: client(5), Addr: addr(aKnown), Left: hour, Told: hour}
+	imported := TakeLease{Client: client(5), Addr: addr(aKnown), Left: hour, AckedTime: hour}
 	for name, w := range map[string]*world{
 		"its reservation is removed": preparedAt(t, noon, reserved, foreseen(1, open)),
 		"and made again":             preparedAt(t, noon, reserved, foreseen(1, open, selecting(5, aKnown), back)),

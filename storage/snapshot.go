@@ -297,7 +297,7 @@ func (r *restorer) take(name string, payload []byte) error {
 			r.state.zones.Put(p.record())
 		}
 	case name == reservedSection && r.settled == len(settled):
-		r.state.reservations.SetGiven(p.uvarint(), p.uvarint())
+		r.state.reservations.SetCounters(p.uvarint(), p.uvarint())
 	case name == recordsSection && r.settled == len(settled):
 		for len(p.rest) > 0 && p.err == nil {
 			if record, err := reservation.Parse(p.take(p.uvarint())); err != nil {

@@ -69,17 +69,17 @@ func everything(t testing.TB) *State {
 	fill(t, reflect.ValueOf(&s.zones.Keys[0]).Elem())
 	fill(t, reflect.ValueOf(&s.zones.Troubles[0]).Elem())
 	s.zones.Put(zone.Record{
-		Addr: addr("10.67.0.12"), Name: "y.example.org", Client: "c", Forward: zone.Standing, Reverse: zone.Uncertain, Refused: zone.Taken, Written: 67,
+		Addr: addr("10.67.0.12"), Name: "y.example.org", Client: "c", Forward: zone.Present, Reverse: zone.Uncertain, Refused: zone.Taken, Written: 67,
 	})
-	s.reservations.SetGiven(9, 7)
+	s.reservations.SetCounters(9, 7)
 	s.reservations.Put(printerRecord("10.67.0.15"))
 	fill(t, reflect.ValueOf(&s.receivers).Elem())
 	s.declines, s.sources = make([]declineRecord, 1), make([]SourceState, 1)
 	fill(t, reflect.ValueOf(&s.sources[0]).Elem())
 	fill(t, reflect.ValueOf(&s.declines[0]).Elem())
 	s.ended = pinned.Of([]pinned.Wait{{
-		Addr: addr("10.67.0.16"), Change: 4, Promise: pinned.Promise{
-			Device: []string{"ha", "hb"}, Lease: 600, Grantees: []lease.Machine{{Client: "cx", CHAddr: "a"}},
+		Addr: addr("10.67.0.16"), Change: 4, Address: pinned.Address{
+			Device: []string{"ha", "hb"}, Lease: 600, Clients: []lease.Machine{{Client: "cx", CHAddr: "a"}},
 		},
 		Since: 5, Until: lease.Never,
 	}})
@@ -93,7 +93,7 @@ func everything(t testing.TB) *State {
 	}
 	l := lease.Lease{
 		Addr: addr("10.67.0.12"), Client: "c", Status: lease.Bound, Booked: 2_000_001, Reusable: 2_000_002,
-		Withheld: 2_000_003, Start: 1, Last: 2, Told: 3, HType: 4, CHAddr: "x", Hostname: "y", RelayInfo: "z",
+		Withheld: 2_000_003, Start: 1, Last: 2, AckedTime: 3, HType: 4, CHAddr: "x", Hostname: "y", RelayInfo: "z",
 		BOOTP: true, Counted: "modem",
 	}
 	s.leases.SetCounted(addr("10.67.0.3"), true)
@@ -111,7 +111,7 @@ func local() map[string]string {
 		"own":           "follows from nodes",
 		"ownership":     "follows from nodes and buckets",
 		"known6":        "follows from identity",
-		"trace":         "only a copy for readers has one", "hindsight": "only a state that is being restored has any",
+		"trace":         "only a copy for readers has one", "restoreEvidence": "only a state that is being restored has any",
 		"config":      "compared as text",
 		"leases":      "compared by their sum and by Check",
 		"zonesDigest": "a cache of the digest", "receiversDigest": "the same", "sourcesDigest": "the same",

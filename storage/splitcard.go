@@ -14,27 +14,27 @@ import (
 // A node without a quorum serves a network card with and without its usual client identifier, because the
 // stages of a network boot use both. So the two must stay one client (design/alone.md#who-is-served).
 
-// promisedCard is a network card to which a node may give an address without a quorum.
-type promisedCard struct {
+// reservedCard is a network card to which a node may give an address without a quorum.
+type reservedCard struct {
 	card string
 	addr netip.Addr
 }
 
 // refusal says why the usual identifier of the card cannot have another reservation.
-func (c promisedCard) refusal() string {
+func (c reservedCard) refusal() string {
 	return fmt.Sprintf("client-id 01%x is made from the hardware address in the reservation of %v, and a node "+
 		"without a quorum takes both for one device: change that reservation first, or let this device send "+
 		"another identifier", c.card, c.addr)
 }
 
 // isSplit reports whether the card has its address in s, but not with its usual identifier.
-func (c promisedCard) isSplit(s *State) bool {
+func (c reservedCard) isSplit(s *State) bool {
 	usual, bare := pinned.OfCard(c.card)
 	return c.card != "" && !s.reservesFor(usual, c.addr) && s.reservesFor(bare, c.addr)
 }
 
 // cardsAtRisk returns the promised cards whose usual identifiers r lists for another address.
-func (s *State) cardsAtRisk(r *reservation.Record) (out []promisedCard) {
+func (s *State) cardsAtRisk(r *reservation.Record) (out []reservedCard) {
 	for _, id := range r.ClientID {
 		card := pinned.CardIn(lease.ClientIDKey(id))
 		if card == "" || slices.Contains(r.Identities(), reservation.HardwareIdentity(card)) {
@@ -43,8 +43,8 @@ func (s *State) cardsAtRisk(r *reservation.Record) (out []promisedCard) {
 		usual, _ := pinned.OfCard(card)
 		a, identity := s.addressFor(usual, r.Subnet.Addr()), []string{reservation.HardwareIdentity(card)}
 		waits := slices.ContainsFunc(s.ended.At(a), func(w pinned.Wait) bool { return w.Lists(identity) })
-		if a != r.Address && (waits || s.config.Standing(a).Lists(identity)) {
-			out = append(out, promisedCard{card, a})
+		if a != r.Address && (waits || s.config.Pinned(a).Lists(identity)) {
+			out = append(out, reservedCard{card, a})
 		}
 	}
 	return out
@@ -62,12 +62,12 @@ func (p *reservationPlan) whySplit(r *reservation.Record) string {
 
 // whySplitBy returns a refusal if the configuration next would split a card of these promises, and otherwise
 // "".
-func (s *State) whySplitBy(next *config.Compiled, promises []pinned.Wait) string {
+func (s *State) whySplitBy(next *config.Compiled, pinnedBefore []pinned.Wait) string {
 	after := State{config: next}
-	for i := range promises {
-		for _, id := range promises[i].Device {
+	for i := range pinnedBefore {
+		for _, id := range pinnedBefore[i].Device {
 			m, _ := pinned.Showing(id)
-			if c := (promisedCard{m.CHAddr, promises[i].Addr}); c.isSplit(&after) && !c.isSplit(s) {
+			if c := (reservedCard{m.CHAddr, pinnedBefore[i].Addr}); c.isSplit(&after) && !c.isSplit(s) {
 				return c.refusal()
 			}
 		}

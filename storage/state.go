@@ -6,56 +6,56 @@
 // client gets the address (judge), and books the address for that client alone (grant). The reply is built
 // from the Result.
 //
-//	state.go               the state, and the cluster's server identifiers
-//	command.go batch.go    commands and their results; several commands for one message
-//	errors.go              the errors of proposing a command
-//	level.go               the feature level that each command needs
-//	apply.go               Apply: one log entry, command by command
-//	bind.go judge.go       whether a client gets the address that it requests
-//	bindrefusal.go         the results for a client that does not get it
-//	identity.go entitle.go a client's identity and leases; the addresses that it is entitled to
-//	choose.go              the choice of an address for a client
-//	booking.go quota.go    the length of a booking; limits on the number of leases
-//	terms.go machines.go   firm and revocable leases; proof that two machines use one address
-//	olddevice.go           the lease of a device whose reserved address has passed to another device
-//	pinned.go            reservations that are served without a quorum; the waits after them
-//	pinnedclients.go            the identities that get such a reservation
-//	effect.go              what a planned change would do to pinned addresses
-//	passing.go             whether a lease would pass to another identity, for advice
-//	splitcard.go           why a card of such a reservation keeps its usual client identifier
-//	provisional.go         leases that may still turn out to belong to firmware
-//	shared.go              the addresses that two machines use now
-//	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
-//	names.go               the names of clients that move, send none, or have a reserved name
-//	apply_lease.go         offers, releases, and operators' lease commands
-//	apply_delete.go        deletions of leases
-//	apply_decline.go       addresses that were found in use
-//	apply_config.go        activation of a configuration
-//	trail.go               the old and new values of audit records
-//	dryrun.go              the refusal that an operator's command would get
-//	apply_reservation.go   reservations that are stored outside the configuration
-//	apply_source.go        inventories that own reservations
-//	apply_receiver.go      event receivers and their progress
-//	apply_cluster.go       nodes, buckets, tokens, levels
-//	drain.go draincause.go               drained nodes, and the causes
-//	apply_authority.go     the replacement of the certificate authority
-//	recovery.go            the recovery after a restore from a backup
-//	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
-//	forecast.go            how long a restore or a change would close the pools
-//	waittext.go  the waits of a recovery, described for operators
-//	restoreevidence.go           what a restore has read besides the restored state
-//	recoveryend.go         the end of a recovery, and of its precautions
-//	predecessor.go         what a cluster keeps of the nodes that it has continued without
-//	dates.go               what follows wall time: the calendar, join tokens, serial numbers
-//	view.go                read-only access to the state; traces of address searches
-//	uncommitted.go         bookings in the last entries of a surviving node's log
-//	snapshot.go encode.go  serialization of the state
-//	encodenodes.go         serialization of the members
-//	fork.go                a private state that shares its data with a frozen one
-//	digest.go              comparison of states between nodes; consistency checks
-//	formerrules.go         the longer rules of lower feature levels
-//	formerwaits.go         the waits of clusters below feature level 10
-//	formerstate.go         the conversion of the state when the feature level rises
+//	state.go                the state, and the cluster's server identifiers
+//	command.go batch.go     commands and their results; several commands for one message
+//	errors.go               the errors of proposing a command
+//	level.go                the feature level that each command needs
+//	apply.go                Apply: one log entry, command by command
+//	bind.go judge.go        whether a client gets the address that it requests
+//	bindrefusal.go          the results for a client that does not get it
+//	identity.go entitle.go  a client's identity and leases; the addresses that it is entitled to
+//	choose.go               the choice of an address for a client
+//	booking.go quota.go     the length of a booking; limits on the number of leases
+//	terms.go machines.go    firm and revocable leases; proof that two machines use one address
+//	olddevice.go            the lease of a device whose reserved address has passed to another device
+//	pinned.go               reservations that are served without a quorum; the waits after them
+//	pinnedclients.go        the identities that get such a reservation
+//	effect.go               what a planned change would do to pinned addresses
+//	passing.go              whether a lease would pass to another identity, for advice
+//	splitcard.go            why a card of such a reservation keeps its usual client identifier
+//	provisional.go          leases that may still turn out to belong to firmware
+//	shared.go               the addresses that two machines use now
+//	bootp.go ia.go          special rules for BOOTP clients and DHCPv6 clients
+//	names.go                the names of clients that move, send none, or have a reserved name
+//	apply_lease.go          offers, releases, and operators' lease commands
+//	apply_delete.go         deletions of leases
+//	apply_decline.go        addresses that were found in use
+//	apply_config.go         activation of a configuration
+//	trail.go                the old and new values of audit records
+//	dryrun.go               the refusal that an operator's command would get
+//	apply_reservation.go    reservations that are stored outside the configuration
+//	apply_source.go         inventories that own reservations
+//	apply_receiver.go       event receivers and their progress
+//	apply_cluster.go        nodes, buckets, tokens, levels
+//	drain.go draincause.go  drained nodes, and the causes
+//	apply_authority.go      the replacement of the certificate authority
+//	recovery.go             the recovery after a restore from a backup
+//	restored.go waits.go    which leases of the backup are certain; how long each pool stays closed
+//	forecast.go             how long a restore or a change would close the pools
+//	waittext.go             the waits of a recovery, described for operators
+//	restoreevidence.go      what a restore has read besides the restored state
+//	recoveryend.go          the end of a recovery, and of its precautions
+//	predecessor.go          what a cluster keeps of the nodes that it has continued without
+//	dates.go                what follows wall time: the calendar, join tokens, serial numbers
+//	view.go                 read-only access to the state; traces of address searches
+//	uncommitted.go          bookings in the last entries of a surviving node's log
+//	snapshot.go encode.go   serialization of the state
+//	encodenodes.go          serialization of the members
+//	fork.go                 a private state that shares its data with a frozen one
+//	digest.go               comparison of states between nodes; consistency checks
+//	formerrules.go          the longer rules of lower feature levels
+//	formerwaits.go          the waits of clusters below feature level 10
+//	formerstate.go          the conversion of the state when the feature level rises
 //
 // This package is pure.
 package storage
@@ -114,8 +114,8 @@ type State struct {
 	predecessor predecessor
 	// calendar holds the dates of past instants (level 7).
 	calendar *lease.Calendar
-	// hindsight is empty except in a state that is being restored.
-	hindsight hindsight
+	// restoreEvidence is empty except in a state that is being restored.
+	restoreEvidence restoreEvidence
 
 	// own maps each address of a current member to that member. It is derived from nodes.
 	own map[netip.Addr]NodeID

@@ -54,8 +54,8 @@ func TestBind_V4_163_AdoptUnknown(t *testing.T) {
 				f(w)
 			}
 			r := w.want(c.want, c.bind)
-			if c.want == Granted && (r.Lease.Client != c.bind.Client.Key || r.Lease.Booked < w.s.clock.Add(r.Told)) {
-				t.Errorf("lease %+v told %d, want it booked for the client", r.Lease, r.Told)
+			if c.want == Granted && (r.Lease.Client != c.bind.Client.Key || r.Lease.Booked < w.s.clock.Add(r.AckedTime)) {
+				t.Errorf("lease %+v told %d, want it booked for the client", r.Lease, r.AckedTime)
 			}
 		})
 	}
@@ -88,18 +88,18 @@ func TestBind_V4_071_KeepExpiry(t *testing.T) {
 			before := w.must(selecting(1, a)).Lease
 			w.after(c.passed, Tick{})
 			r := w.must(c.bind)
-			if r.Told != c.told {
-				t.Errorf("told %d s, want %d", r.Told, c.told)
+			if r.AckedTime != c.told {
+				t.Errorf("told %d s, want %d", r.AckedTime, c.told)
 			}
 			if c.told == 1600 && (r.Lease.Booked != before.Booked || r.Lease.Reusable != before.Reusable) {
 				t.Errorf("booked %d reusable %d, before %d and %d", r.Lease.Booked, r.Lease.Reusable, before.Booked,
 					before.Reusable)
 			}
-			if r.Lease.Booked < w.s.clock.Add(r.Told) {
-				t.Errorf("told %d s, booked for %d", r.Told, w.s.clock.Until(r.Lease.Booked))
+			if r.Lease.Booked < w.s.clock.Add(r.AckedTime) {
+				t.Errorf("told %d s, booked for %d", r.AckedTime, w.s.clock.Until(r.Lease.Booked))
 			}
-			if again := w.must(c.bind); again.Told > r.Told {
-				t.Errorf("P12 repeated: told %d s, then %d", r.Told, again.Told)
+			if again := w.must(c.bind); again.AckedTime > r.AckedTime {
+				t.Errorf("P12 repeated: told %d s, then %d", r.AckedTime, again.AckedTime)
 			}
 		})
 	}
@@ -145,8 +145,8 @@ func TestBind_V4_064_ReservationOfTheLink(t *testing.T) {
 	}))
 	for _, a := range []string{"10.67.0.12", "10.68.0.12"} {
 		r := w.must(Bind{Client: client(1), Link: "floor", Addr: addr(a), Mode: Selecting})
-		if r.Told != 7200 {
-			t.Errorf("%s: told %d s, want the reservation's 7200", a, r.Told)
+		if r.AckedTime != 7200 {
+			t.Errorf("%s: told %d s, want the reservation's 7200", a, r.AckedTime)
 		}
 	}
 }

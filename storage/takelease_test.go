@@ -10,7 +10,7 @@ import (
 
 // take is a TakeLease of client n for a lease of one hour with half an hour left.
 func take(n byte, a string) TakeLease {
-	return TakeLease{Client: client(n), Addr: addr(a), Left: 1800, Told: 3600, Age: 1800, Author: "anna"}
+	return TakeLease{Client: client(n), Addr: addr(a), Left: 1800, AckedTime: 3600, Age: 1800, Author: "anna"}
 }
 
 // TestTakeLease_P1_P6: a lease from another server stays with its client for as long as the client may use
@@ -45,7 +45,7 @@ func TestTakeLease_TwiceIsOnce_P12(t *testing.T) {
 	}
 	long := take(1, a)
 	long.Left = 100_000
-	if r := w.must(long); r.Lease.Booked != w.s.clock+100_000 || r.Lease.Told != before.Told || r.Lease.Last != before.Last {
+	if r := w.must(long); r.Lease.Booked != w.s.clock+100_000 || r.Lease.AckedTime != before.AckedTime || r.Lease.Last != before.Last {
 		t.Errorf("a longer one: %+v, was %+v", r.Lease, before)
 	}
 	ended := take(2, b)
@@ -118,7 +118,7 @@ func TestTakeLease_ReservedForAnother_P5(t *testing.T) {
 func TestTakeLease_Declined_P7(t *testing.T) {
 	const a, b = "10.67.0.12", "10.67.0.13"
 	w := newWorld(t, office())
-	declined := TakeLease{Addr: addr(a), Left: 600, Told: 86400, Declined: true}
+	declined := TakeLease{Addr: addr(a), Left: 600, AckedTime: 86400, Declined: true}
 	w.must(declined)
 	first := w.lease(a)
 	if first.Status != lease.Declined || first.Withheld != w.s.clock+600 || first.Client == "" {
@@ -146,7 +146,7 @@ func TestTakeLease_WithoutEnd(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office())
 	for _, told := range []lease.Seconds{lease.Infinite, 3600} {
-		l := w.must(TakeLease{Client: client(1), Addr: addr(a), Left: lease.Infinite, Told: told}).Lease
+		l := w.must(TakeLease{Client: client(1), Addr: addr(a), Left: lease.Infinite, AckedTime: told}).Lease
 		if l.Booked != lease.Never || l.Reusable != lease.Never {
 			t.Errorf("taken in as %+v", l)
 		}

@@ -23,7 +23,7 @@ func termsFor(sub *config.CompiledSubnet, l *lease.Lease) lease.Terms {
 // stateTerms stores the terms of l before its booking is raised. A firm promise that was made earlier stays
 // in force until it ends, because a node or a backup may know of nothing later.
 func (s *State) stateTerms(sub *config.CompiledSubnet, l *lease.Lease) {
-	if s.before(feature.Promise) {
+	if s.before(feature.FirmLeases) {
 		return
 	}
 	until := firmUntil(l)
@@ -48,7 +48,7 @@ func firmUntil(l *lease.Lease) lease.Instant {
 func (s *State) mayRevoke(l *lease.Lease) bool { return firmUntil(l) <= s.clock }
 
 // revocable reports whether the log may give the address of l, in sub, to another client before R, so that an
-// outdated copy of l does not prove who has the address. Below feature.Promise the settings decide.
+// outdated copy of l does not prove who has the address. Below feature.FirmLeases the settings decide.
 func revocable(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	if l.Terms == lease.Unstated {
 		return termsFor(sub, l) == lease.Revocable

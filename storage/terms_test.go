@@ -66,7 +66,7 @@ func TestTerms_P8_OnlyTheLogGrantsARevocableLeaseAtBoot(t *testing.T) {
 }
 
 func TestTerms_P16_RaisingTheLevelStatesTheTerms(t *testing.T) {
-	w := newWorldAt(t, feature.Promise-1, office(oneDeviceAt("7")))
+	w := newWorldAt(t, feature.FirmLeases-1, office(oneDeviceAt("7")))
 	placed := selecting(1, aTerms)
 	placed.Client = at(1, "7")
 	w.must(placed)

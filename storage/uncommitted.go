@@ -10,7 +10,7 @@ import (
 // then have continued with the current settings. Like Foresee, it is only for a state that is passed to
 // Prepare.
 func (s *State) NoteUncommitted() {
-	s.hindsight.earlier = append(s.hindsight.earlier, &State{
+	s.restoreEvidence.earlier = append(s.restoreEvidence.earlier, &State{
 		identity: s.identity, nodes: s.nodeList(), dated: s.dated, config: s.config,
 		reservations: s.reservations.Copy(),
 	})

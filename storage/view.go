@@ -178,7 +178,8 @@ func (v View) BoundLeasesHaving(f lease.Facet, value string, limit int) ([]lease
 }
 
 // SiftLeases continues a search for the leases that fit wanted: see lease.Table.Sift.
-func (v View) SiftLeases(found []lease.Lease, wanted lease.Signatures, from netip.Addr) ([]lease.Lease, netip.Addr) {
+func (v View) SiftLeases(found []lease.Lease, wanted lease.Signatures, from netip.Addr,
+) ([]lease.Lease, netip.Addr) {
 	return v.s.leases.Sift(found, wanted, from)
 }
 

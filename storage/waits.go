@@ -217,15 +217,15 @@ func (r runningLeases) note(c *config.Compiled, l *lease.Lease) {
 	if _, reserved := sub.ReservationAt(l.Addr); reserved {
 		return
 	}
-	r.ofSubnet[sub] = max(r.ofSubnet[sub], l.Told)
+	r.ofSubnet[sub] = max(r.ofSubnet[sub], l.AckedTime)
 	pool, _ := sub.PoolOf(l.Addr)
 	for i := 0; pool == nil && i < len(sub.Pools); i++ { // The address may have been excluded since.
 		if sub.Pools[i].Range.Contains(l.Addr) {
 			pool = sub.Pools[i]
 		}
 	}
-	if pool != nil && l.Told > r.ofPool[pool].told {
-		r.ofPool[pool] = runningLease{l.Addr, l.Told}
+	if pool != nil && l.AckedTime > r.ofPool[pool].told {
+		r.ofPool[pool] = runningLease{l.Addr, l.AckedTime}
 	}
 }
 

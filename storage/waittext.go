@@ -25,7 +25,8 @@ func DescribeWait(now, end lease.Instant) string {
 	return fmt.Sprintf("for %dh%dm", minutes/60, minutes%60)
 }
 
-// DescribeLeaseTime names the setting that gives clients that lease time for an address of p, without a request.
+// DescribeLeaseTime names the setting that gives clients that lease time for an address of p, without a
+// request.
 func DescribeLeaseTime(c *config.Compiled, p *config.CompiledPool, span lease.Seconds) string {
 	origin := originOf(c, p, func(s *config.Settings) bool { return is(s.Lease.Default, span) })
 	words := fmt.Sprintf("the lease time is %s (%s)", config.FormatSeconds(span), origin)
@@ -73,12 +74,12 @@ func levelsOf(c *config.Compiled, p *config.CompiledPool) iter.Seq[level] {
 		}
 		for _, sub := range p.Subnet.Link.Subnets {
 			for _, r := range sub.Reserved {
-				add("in the reservation for "+reservationWords(r.Reservation)+", on the same link", &r.Settings)
+				add("in the reservation for "+describeReservation(r.Reservation)+", on the same link", &r.Settings)
 			}
 		}
 		for i := range c.Config.Reservations {
 			r := &c.Config.Reservations[i]
-			add("in the global reservation for "+reservationWords(r), &r.Settings)
+			add("in the global reservation for "+describeReservation(r), &r.Settings)
 		}
 	}
 }
@@ -104,7 +105,7 @@ func originOf(c *config.Compiled, p *config.CompiledPool, sets func(*config.Sett
 	return "the default"
 }
 
-func reservationWords(r *config.Reservation) string {
+func describeReservation(r *config.Reservation) string {
 	words := r.Names()[0] // Every reservation names a client.
 	if r.Address.IsValid() {
 		words += " at " + r.Address.String()

@@ -12,7 +12,7 @@ import (
 )
 
 func standingRecord(a, name string) zone.Record {
-	return zone.Record{Addr: addr(a), Name: name, Client: lease.Key("h" + a), Forward: zone.Standing, Reverse: zone.Standing, Written: 67}
+	return zone.Record{Addr: addr(a), Name: name, Client: lease.Key("h" + a), Forward: zone.Present, Reverse: zone.Present, Written: 67}
 }
 
 // A former leader can record nothing. Its updates stay Uncertain until the current leader has checked them.

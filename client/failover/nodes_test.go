@@ -36,17 +36,17 @@ type node struct {
 	listener *bufconn.Listener
 	server   *grpc.Server
 
-	mu       sync.Mutex
-	standing standing
-	delay    time.Duration // of a change
-	err      error         // of every method but ListNodes
-	calls    []string
+	mu        sync.Mutex
+	condition condition
+	delay     time.Duration // of a change
+	err       error         // of every method but ListNodes
+	calls     []string
 }
 
-func (n *node) become(s standing) {
+func (n *node) become(s condition) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.standing = s
+	n.condition = s
 }
 
 // received returns the names of the methods that were called.
@@ -63,16 +63,16 @@ func (n *node) serve(_ any, stream grpc.ServerStream) error {
 	}
 	n.mu.Lock()
 	n.calls = append(n.calls, path.Base(method))
-	standing, delay, err := n.standing, n.delay, n.err
+	condition, delay, err := n.condition, n.delay, n.err
 	n.mu.Unlock()
 	switch {
-	case standing == silent:
+	case condition == silent:
 		<-stream.Context().Done()
 		return stream.Context().Err()
-	case standing == refusing && method != adminv1.AccessService_Login_FullMethodName:
+	case condition == refusing && method != adminv1.AccessService_Login_FullMethodName:
 		return status.Error(codes.Unauthenticated, "unknown token")
 	case method == adminv1.ClusterService_ListNodes_FullMethodName:
-		return stream.SendMsg(membersOf(standing))
+		return stream.SendMsg(membersOf(condition))
 	}
 	if err := stream.SendHeader(metadata.Pairs("node", n.name)); err != nil {
 		return err
@@ -88,7 +88,7 @@ func (n *node) serve(_ any, stream grpc.ServerStream) error {
 }
 
 // membersOf returns three voters and a learner. A node that is cut off still knows its former leader.
-func membersOf(s standing) *adminv1.ListNodesResponse {
+func membersOf(s condition) *adminv1.ListNodesResponse {
 	third := adminv1.NodeRole_NODE_ROLE_LEADER
 	if s == electing {
 		third = adminv1.NodeRole_NODE_ROLE_FOLLOWER
@@ -109,11 +109,11 @@ type site struct {
 }
 
 // newSite starts the nodes. The bubble of t fails if the end of the connection leaves a goroutine.
-func newSite(t *testing.T, standings ...standing) *site {
+func newSite(t *testing.T, conditions ...condition) *site {
 	s := &site{t: t}
 	var names []string
-	for i, standing := range standings {
-		n := &node{name: string(rune('a' + i)), listener: bufconn.Listen(4096), standing: standing}
+	for i, condition := range conditions {
+		n := &node{name: string(rune('a' + i)), listener: bufconn.Listen(4096), condition: condition}
 		n.server = grpc.NewServer(grpc.UnknownServiceHandler(n.serve))
 		go func() { _ = n.server.Serve(n.listener) }() // It ends with Stop.
 		t.Cleanup(n.server.Stop)

@@ -133,7 +133,7 @@ func (r *router) choose(ctx context.Context, s *search) (*grpc.ClientConn, error
 		conn = better
 	case own.denial != nil:
 		return conn, own.denial
-	case own.standing == silent && conn.GetState() != connectivity.Ready:
+	case own.condition == silent && conn.GetState() != connectivity.Ready:
 		conn = s.first
 	}
 	r.settle(conn)

@@ -26,21 +26,21 @@ func run(t *testing.T, name string, test func(*testing.T)) {
 
 func TestPrefer_FirstCall(t *testing.T) {
 	for name, c := range map[string]struct {
-		nodes         []standing
+		nodes         []condition
 		want          string
 		timeout, wait time.Duration
 	}{
-		"healthy":                    {[]standing{quorate, quorate, quorate}, "a", time.Hour, 0},
-		"cut off":                    {[]standing{cutOff, quorate, quorate}, "b", time.Hour, 0},
-		"two cut off":                {[]standing{cutOff, cutOff, quorate}, "c", time.Hour, 0},
-		"cut off beside a hung node": {[]standing{cutOff, silent, quorate}, "c", time.Hour, time.Second},
-		"hung":                       {[]standing{silent, quorate, quorate}, "b", time.Hour, 3 * time.Second},
-		"never finds the leader":     {[]standing{electing, quorate, quorate}, "b", time.Hour, 2 * time.Second},
-		"all elect":                  {[]standing{electing, electing, electing}, "a", time.Hour, 0},
-		"no majority":                {[]standing{cutOff, cutOff, cutOff}, "a", time.Hour, 0},
-		"alone":                      {[]standing{cutOff, silent, silent}, "a", time.Hour, time.Second},
-		"alone, in a hurry":          {[]standing{cutOff, silent, silent}, "a", time.Second, time.Second / 4},
-		"hung, in a hurry":           {[]standing{silent, quorate}, "b", time.Second, time.Second / 4},
+		"healthy":                    {[]condition{quorate, quorate, quorate}, "a", time.Hour, 0},
+		"cut off":                    {[]condition{cutOff, quorate, quorate}, "b", time.Hour, 0},
+		"two cut off":                {[]condition{cutOff, cutOff, quorate}, "c", time.Hour, 0},
+		"cut off beside a hung node": {[]condition{cutOff, silent, quorate}, "c", time.Hour, time.Second},
+		"hung":                       {[]condition{silent, quorate, quorate}, "b", time.Hour, 3 * time.Second},
+		"never finds the leader":     {[]condition{electing, quorate, quorate}, "b", time.Hour, 2 * time.Second},
+		"all elect":                  {[]condition{electing, electing, electing}, "a", time.Hour, 0},
+		"no majority":                {[]condition{cutOff, cutOff, cutOff}, "a", time.Hour, 0},
+		"alone":                      {[]condition{cutOff, silent, silent}, "a", time.Hour, time.Second},
+		"alone, in a hurry":          {[]condition{cutOff, silent, silent}, "a", time.Second, time.Second / 4},
+		"hung, in a hurry":           {[]condition{silent, quorate}, "b", time.Second, time.Second / 4},
 	} {
 		run(t, name, func(t *testing.T) {
 			s := newSite(t, c.nodes...)
@@ -59,14 +59,14 @@ func TestPrefer_FirstCall(t *testing.T) {
 // refusal of the credentials is not provoked twice.
 func TestPrefer_AddedCalls(t *testing.T) {
 	for name, c := range map[string]struct {
-		nodes []standing
+		nodes []condition
 		calls int
 		want  string
 		code  codes.Code
 	}{
-		"one address": {[]standing{cutOff}, 1, "CreateReservation", codes.OK},
-		"healthy":     {[]standing{quorate, quorate}, 2, "ListNodes CreateReservation CreateReservation", codes.OK},
-		"wrong token": {[]standing{refusing, refusing}, 1, "ListNodes", codes.Unauthenticated},
+		"one address": {[]condition{cutOff}, 1, "CreateReservation", codes.OK},
+		"healthy":     {[]condition{quorate, quorate}, 2, "ListNodes CreateReservation CreateReservation", codes.OK},
+		"wrong token": {[]condition{refusing, refusing}, 1, "ListNodes", codes.Unauthenticated},
 	} {
 		run(t, name, func(t *testing.T) {
 			s := newSite(t, c.nodes...)
@@ -101,11 +101,11 @@ func TestPrefer_ChoosesAgain(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		s := newSite(t, quorate, quorate, quorate)
 		for _, step := range []struct {
-			node     int
-			standing standing
-			want     string
+			node      int
+			condition condition
+			want      string
 		}{{0, quorate, "a"}, {0, cutOff, "b"}, {0, quorate, "b"}, {0, cutOff, "b"}, {1, cutOff, "c"}, {2, cutOff, "c"}} {
-			s.nodes[step.node].become(step.standing)
+			s.nodes[step.node].become(step.condition)
 			<-time.After(choiceTime)
 			s.want(step.want, change, none())
 		}
@@ -180,7 +180,7 @@ func TestPrefer_WatchLeavesACutOffNode(t *testing.T) {
 
 func TestPrefer_WatchStays(t *testing.T) {
 	for name, c := range map[string]struct {
-		own, other standing
+		own, other condition
 		lasts      time.Duration
 		asked      int // the maximum number of calls that the other node gets
 	}{

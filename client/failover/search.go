@@ -27,27 +27,27 @@ const (
 	electionPause = 200 * time.Millisecond
 )
 
-// standing is the condition of a node, according to its own answer.
-type standing int
+// condition is the condition of a node, according to its own answer.
+type condition int
 
 const (
-	silent   standing = iota // no answer, or one without a meaning
-	refusing                 // it refuses the caller's credentials
-	cutOff                   // it reaches no majority
-	electing                 // it reaches a majority, but knows no leader
+	silent   condition = iota // no answer, or one without a meaning
+	refusing                  // it refuses the caller's credentials
+	cutOff                    // it reaches no majority
+	electing                  // it reaches a majority, but knows no leader
 	quorate
 )
 
 // answer is the result of asking a node.
 type answer struct {
-	standing standing
-	address  string // empty if no connection was made
+	condition condition
+	address   string // empty if no connection was made
 	// denial is the error with which the node rejects every call with these credentials, or nil.
 	denial error
 }
 
 // decides reports whether the answer makes it needless to ask other nodes.
-func (a answer) decides() bool { return a.standing == quorate || a.standing == refusing }
+func (a answer) decides() bool { return a.condition == quorate || a.condition == refusing }
 
 // search asks nodes for their quorum, with the credentials of one call.
 type search struct {
@@ -86,19 +86,19 @@ func (s *search) ask(ctx context.Context, conn *grpc.ClientConn) answer {
 	}
 	switch code := status.Code(err); {
 	case err == nil:
-		a.standing = standingOf(list.GetNodes())
+		a.condition = conditionOf(list.GetNodes())
 	case code == codes.Unauthenticated, code == codes.PermissionDenied:
-		a.standing = refusing
+		a.condition = refusing
 		a.denial = err
 	case IsMissing(err): // The token may be newer than the node's state.
-		a.standing = cutOff
+		a.condition = cutOff
 		a.denial = err
 	}
 	return a
 }
 
-// standingOf judges a node by the members as it sees them.
-func standingOf(nodes []*adminv1.Node) standing {
+// conditionOf judges a node by the members as it sees them.
+func conditionOf(nodes []*adminv1.Node) condition {
 	var voters, alive int
 	var led bool
 	for _, n := range nodes {
@@ -131,18 +131,18 @@ func (s *search) start(ctx context.Context, conn *grpc.ClientConn) <-chan answer
 // that has one, or nil.
 func (s *search) from(ctx context.Context, present *grpc.ClientConn) (answer, *grpc.ClientConn) {
 	own, better := s.survey(ctx, present)
-	if better == nil || own.standing == silent || own.denial != nil {
+	if better == nil || own.condition == silent || own.denial != nil {
 		return own, better
 	}
 	// The nodes notice the start and the end of an election at different times, and better may be a second
 	// connection to the present node. So both are asked again, the present node last.
 	patience := within(ctx, electionTime)
-	for began := time.Now(); s.ask(ctx, better).standing == quorate; {
+	for began := time.Now(); s.ask(ctx, better).condition == quorate; {
 		own = s.ask(ctx, present)
-		if own.standing == quorate {
+		if own.condition == quorate {
 			break
 		}
-		if own.standing != electing || time.Since(began)+electionPause > patience {
+		if own.condition != electing || time.Since(began)+electionPause > patience {
 			return own, better
 		}
 		pause(ctx, electionPause)
@@ -182,7 +182,7 @@ func (s *search) survey(ctx context.Context, present *grpc.ClientConn) (answer, 
 		return own, nil
 	}
 	for i, a := range answers {
-		switch (<-a).standing {
+		switch (<-a).condition {
 		case quorate:
 			return own, others[i]
 		case refusing:

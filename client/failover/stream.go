@@ -66,9 +66,9 @@ func (r *router) stream(ctx context.Context, desc *grpc.StreamDesc, first *grpc.
 func (r *router) watch(ctx context.Context, s *search, conn *grpc.ClientConn, end context.CancelCauseFunc) {
 	for pause(ctx, watchPause) && !isClosed(s.first) {
 		switch own, better := s.from(ctx, conn); {
-		case own.standing == refusing: // The node ends the stream itself.
+		case own.condition == refusing: // The node ends the stream itself.
 			return
-		case own.standing != silent && better != nil:
+		case own.condition != silent && better != nil:
 			r.settle(better)
 			end(ErrLeft)
 			return

@@ -1,5 +1,5 @@
-// Package clustertime keeps cluster time on one node (safety.md §2). The leader knows it exactly, other nodes know
-// bounds of it. The package reads the machine's clocks through Clock and sends nothing: package cluster
+// Package clustertime keeps cluster time on one node (safety.md §2). The leader knows it exactly, other nodes
+// know bounds of it. The package reads the machine's clocks through Clock and sends nothing: package cluster
 // passes in what other nodes report.
 //
 // This package is a spine.

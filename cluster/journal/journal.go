@@ -44,9 +44,9 @@ type Options struct {
 	Old uint64
 	// Present returns the approximate current cluster time, or false if it is unknown.
 	Present func() (lease.Instant, bool)
-	// Room returns how much may be written.
-	Room   func() disk.Room
-	Logger *slog.Logger
+	// WriteLimit returns how much may be written.
+	WriteLimit func() disk.WriteLimit
+	Logger     *slog.Logger
 	// Now returns the wall time. If it is nil, the machine's clock is used.
 	Now func() time.Time
 }
@@ -231,7 +231,7 @@ func (j *Journal) compare() {
 
 // flush writes the waiting events, and warns operators when some were lost.
 func (j *Journal) flush() {
-	j.store.SetRoom(j.opt.Room())
+	j.store.SetWriteLimit(j.opt.WriteLimit())
 	err := j.write(false)
 	lost := j.store.Lost()
 	switch {

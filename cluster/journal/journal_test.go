@@ -26,7 +26,7 @@ type world struct {
 	folder  *disk.Folder
 	now     int64         // wall time
 	present lease.Instant // cluster time, 0: not known
-	room    disk.Room
+	room    disk.WriteLimit
 	old     uint64
 	max     int64
 }
@@ -48,9 +48,9 @@ func (w *world) start() {
 	w.t.Helper()
 	j, err := Open(Options{
 		Folder: w.folder, Max: w.max, Old: w.old, Logger: slog.New(slog.DiscardHandler),
-		Room:    func() disk.Room { return w.room },
-		Present: func() (lease.Instant, bool) { return w.present, w.present != 0 },
-		Now:     func() time.Time { return time.Unix(w.now, 0) },
+		WriteLimit: func() disk.WriteLimit { return w.room },
+		Present:    func() (lease.Instant, bool) { return w.present, w.present != 0 },
+		Now:        func() time.Time { return time.Unix(w.now, 0) },
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -255,12 +255,12 @@ func TestFullDisk_LeavesAGapAndHoldsUpNobody(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5)
 	w.flush()
-	w.room = disk.RoomNone
+	w.room = disk.WriteNothing
 	w.flush()
 	w.bind(11, 1000, 5)
 	w.flush()
 	w.Persisting(12, 1000)
-	w.room = disk.RoomEnough
+	w.room = disk.WriteAll
 	w.flush()
 	w.bind(13, 1000, 5)
 	w.want(history.Query{Addr: addr(5)}, "13.0@50000 10.0@50000", "(10,12]2")

@@ -22,13 +22,10 @@ type Place struct {
 // read it.
 func PlaceAfter(last history.Position, wall int64) Place { return Place{Last: last, wall: wall} }
 
-// Record is an event, or a gap in the history.
-type Record = history.Record
-
 // After returns some of the records after a place, oldest first, and the place after them. At the end of the
 // journal it returns none, and the same place. Deleted or unreadable parts are returned as gaps. It only
 // waits for the disk. The error wraps ErrOff if there is no journal.
-func (j *Journal) After(p Place) (records []Record, next Place, err error) {
+func (j *Journal) After(p Place) (records []history.Record, next Place, err error) {
 	if j == nil {
 		return nil, p, ErrOff
 	}
@@ -57,7 +54,7 @@ func (j *Journal) After(p Place) (records []Record, next Place, err error) {
 }
 
 // take adds the events of a frame after p, and moves p to its end.
-func (p *Place) take(records []Record, f disk.Frame, c *lease.Calendar) []Record {
+func (p *Place) take(records []history.Record, f disk.Frame, c *lease.Calendar) []history.Record {
 	if f.Index < p.Last.Index {
 		return records
 	}
@@ -65,7 +62,7 @@ func (p *Place) take(records []Record, f disk.Frame, c *lease.Calendar) []Record
 		records = p.gap(records, f)
 	}
 	for _, e := range appendAfter(nil, f, p.Last, c) {
-		records = append(records, Record{Entry: e})
+		records = append(records, history.Record{Entry: e})
 		p.Last = e.Position
 	}
 	p.wall = f.Wall
@@ -73,7 +70,7 @@ func (p *Place) take(records []Record, f disk.Frame, c *lease.Calendar) []Record
 }
 
 // gap adds the gap before a frame, or the gap that the frame marks.
-func (p *Place) gap(records []Record, f disk.Frame) []Record {
+func (p *Place) gap(records []history.Record, f disk.Frame) []history.Record {
 	gap := history.Gap{Reason: history.Disk}
 	end := f.Stamp
 	if f.Gap != nil {
@@ -90,7 +87,7 @@ func (p *Place) gap(records []Record, f disk.Frame) []Record {
 	}
 	gap.To, gap.End = end.Index, end.Wall
 	p.Last = history.Position{Index: end.Index}
-	return append(records, Record{Gap: &gap, Entry: history.Entry{
+	return append(records, history.Record{Gap: &gap, Entry: history.Entry{
 		Position: p.Last, Clock: lease.Instant(end.Clock), Wall: end.Wall, Reckoned: end.Reckoned,
 	}})
 }

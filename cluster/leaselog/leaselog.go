@@ -40,7 +40,7 @@ type Options struct {
 	// Node and Cluster are written to each line.
 	Node, Cluster string
 	// After reads the journal (journal.Journal.After).
-	After  func(journal.Place) ([]journal.Record, journal.Place, error)
+	After  func(journal.Place) ([]history.Record, journal.Place, error)
 	Logger *slog.Logger
 	// Now returns the wall time. If it is nil, the machine's clock is used.
 	Now func() time.Time
@@ -48,13 +48,13 @@ type Options struct {
 
 // Log writes the lease log of a node.
 type Log struct {
-	opt   Options
-	files files
-	place journal.Place
-	buf   bytes.Buffer
-	swept time.Time    // the hour in which expired files were last removed
-	done  atomic.Int64 // when the whole journal was last written, ns since 1970
-	alone aloneLines
+	opt      Options
+	files    files
+	place    journal.Place
+	buf      bytes.Buffer
+	swept    time.Time    // the hour in which expired files were last removed
+	done     atomic.Int64 // when the whole journal was last written, ns since 1970
+	noQuorum noQuorumLines
 
 	health outputhealth.Health
 }
@@ -156,7 +156,7 @@ func (l *Log) write() (all bool, err error) {
 	for range roundMax {
 		records, next, err := l.opt.After(l.place)
 		if err == nil && next == l.place {
-			if err = l.writeAlone(); err == nil {
+			if err = l.writeNoQuorumLines(); err == nil {
 				return true, l.files.sync()
 			}
 		}

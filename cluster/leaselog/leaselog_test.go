@@ -22,7 +22,7 @@ type world struct {
 	t       *testing.T
 	dir     string
 	cluster string
-	past    []journal.Record
+	past    []history.Record
 	now     time.Time
 	max     int64
 	keep    int
@@ -44,8 +44,8 @@ func (w *world) start() *Log {
 }
 
 // after returns the history, two records at a time.
-func (w *world) after(p journal.Place) ([]journal.Record, journal.Place, error) {
-	var out []journal.Record
+func (w *world) after(p journal.Place) ([]history.Record, journal.Place, error) {
+	var out []history.Record
 	for _, r := range w.past {
 		if p.Last.Before(r.Position) && len(out) < 2 {
 			out = append(out, r)
@@ -61,7 +61,7 @@ func (w *world) after(p journal.Place) ([]journal.Record, journal.Place, error) 
 // happen adds events of one entry.
 func (w *world) happen(index uint64, kinds ...history.EventKind) {
 	for i, what := range kinds {
-		w.past = append(w.past, journal.Record{Entry: history.Entry{
+		w.past = append(w.past, history.Record{Entry: history.Entry{
 			Position: history.Position{Index: index, Ordinal: uint32(i)}, Clock: 1000, Wall: w.now.Unix(),
 			Event: history.Event{What: what, Addr: netip.MustParseAddr("10.67.1.5"), Start: 1000, Booked: 8200},
 		}})
@@ -266,21 +266,21 @@ func TestLines(t *testing.T) {
 		Position: history.Position{Index: 812, Ordinal: 1}, Clock: 5000, Wall: 1_766_035_254, Reckoned: true,
 		Event: history.Event{
 			What: history.Renewed, Addr: netip.MustParseAddr("10.67.1.5"), Client: lease.HardwareKey(1, []byte("\x02g\x00\x00\x00\x05")),
-			HType: 1, CHAddr: "\x02g\x00\x00\x00\x05", Hostname: "laptop", RelayInfo: "\x01\x04ge-0\x02\x02\x00\x09", Told: 3600,
+			HType: 1, CHAddr: "\x02g\x00\x00\x00\x05", Hostname: "laptop", RelayInfo: "\x01\x04ge-0\x02\x02\x00\x09", AckedTime: 3600,
 			Start: 4000, Booked: 12200, Author: "ada",
 		},
 	}
 	for _, c := range []struct {
 		name   string
-		record journal.Record
+		record history.Record
 		want   string
 	}{
-		{"event", journal.Record{Entry: event}, `{"time":"2025-12-18T05:20:54Z","time_reckoned":true,"kind":"renewed",` +
+		{"event", history.Record{Entry: event}, `{"time":"2025-12-18T05:20:54Z","time_reckoned":true,"kind":"renewed",` +
 			`"address":"10.67.1.5","hardware_address":"02:67:00:00:00:05","client":"hw:1:02:67:00:00:00:05","hostname":"laptop",` +
 			`"start_time":"2025-12-18T05:04:14Z","lease_time":"3600s","booked_time":"2025-12-18T07:20:54Z",` +
 			`"circuit_id":"ge-0","remote_id":"hex:0009","relay_agent_info":"010467652d3002020009","author":"ada",` +
 			`"node":"n1","cluster":"c1","log_index":812,"ordinal":1}`},
-		{"gap", journal.Record{
+		{"gap", history.Record{
 			Entry: history.Entry{Position: history.Position{Index: 900}, Wall: 1_766_035_254},
 			Gap:   &history.Gap{Begin: 1_766_035_200, Reason: history.Disk},
 		}, `{"time":"2025-12-18T05:20:54Z","kind":"gap","reason":"disk","begin_time":"2025-12-18T05:20:00Z",` +
@@ -288,7 +288,7 @@ func TestLines(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
-			w.past = []journal.Record{c.record}
+			w.past = []history.Record{c.record}
 			w.start().round()
 			got, err := os.ReadFile(filepath.Join(w.dir, current))
 			if err != nil || string(got) != c.want+"\n" {
@@ -300,7 +300,7 @@ func TestLines(t *testing.T) {
 
 // Without its length, a line would not say which addresses a router had.
 func TestLine_DelegatedPrefix(t *testing.T) {
-	var r journal.Record
+	var r history.Record
 	r.What, r.Addr, r.Bits = history.Bound, netip.MustParseAddr("2001:db8:6700:100::"), 56
 	if l, _ := lineOf(&r); l.Address != "2001:db8:6700:100::/56" {
 		t.Errorf("address %q, want the prefix with its length", l.Address)
@@ -342,7 +342,7 @@ func TestNoteAlone(t *testing.T) {
 			w.happen(uint64(6+index), history.Bound)
 		}
 		l := w.start()
-		l.NoteAlone(lease.Lease{Addr: netip.MustParseAddr("10.67.0.9"), Told: 600})
+		l.NoteWithoutQuorum(lease.Lease{Addr: netip.MustParseAddr("10.67.0.9"), AckedTime: 600})
 		l.round()
 		l.files.close()
 		w.want("leases.log: " + want)
@@ -351,10 +351,10 @@ func TestNoteAlone(t *testing.T) {
 
 func TestNoteAlone_AGapReplacesWhatDoesNotFit(t *testing.T) {
 	l := newWorld(t).start()
-	for range aloneMax + 1 {
-		l.NoteAlone(lease.Lease{})
+	for range noQuorumLinesMax + 1 {
+		l.NoteWithoutQuorum(lease.Lease{})
 	}
-	if all := l.alone.lines; len(all) != aloneMax/2 || all[0].Kind != "gap" || all[0].BeginTime == nil {
+	if all := l.noQuorum.lines; len(all) != noQuorumLinesMax/2 || all[0].Kind != "gap" || all[0].BeginTime == nil {
 		t.Errorf("got %d lines that begin with %+v, want a gap and the newer half", len(all), all[0])
 	}
 }

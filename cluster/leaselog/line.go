@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"port67/cluster/journal"
 	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -60,7 +59,7 @@ func kindOf(w history.EventKind) string {
 func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
 // linesOf converts the records that are written.
-func linesOf(records []journal.Record) (lines []line) {
+func linesOf(records []history.Record) (lines []line) {
 	for i := range records {
 		if l, ok := lineOf(&records[i]); ok {
 			lines = append(lines, l)
@@ -70,7 +69,7 @@ func linesOf(records []journal.Record) (lines []line) {
 }
 
 // lineOf converts a record to a line. ok is false for records that are not written.
-func lineOf(r *journal.Record) (l line, ok bool) {
+func lineOf(r *history.Record) (l line, ok bool) {
 	l = line{Time: utc(r.Wall), TimeReckoned: r.Reckoned, LogIndex: r.Index, Ordinal: r.Ordinal}
 	if r.Gap != nil {
 		l.Kind, l.Reason = "gap", "snapshot"
@@ -85,11 +84,11 @@ func lineOf(r *journal.Record) (l line, ok bool) {
 	if l.Kind = kindOf(r.What); l.Kind == "" {
 		return l, false
 	}
-	l.Address, l.Hardware = lease.UnitWords(r.Addr, r.Bits), config.FormatHardware([]byte(r.CHAddr))
+	l.Address, l.Hardware = lease.FormatUnit(r.Addr, r.Bits), config.FormatHardware([]byte(r.CHAddr))
 	l.Client, l.Hostname, l.Author = r.Client.String(), r.Hostname, r.Author
 	l.StartTime, l.BookedTime, l.Permanent = wallOf(r, r.Start), wallOf(r, r.Booked), r.Booked == lease.Never
-	if r.Told != 0 && r.Told != lease.Infinite {
-		l.LeaseTime = fmt.Sprintf("%ds", r.Told)
+	if r.AckedTime != 0 && r.AckedTime != lease.Infinite {
+		l.LeaseTime = fmt.Sprintf("%ds", r.AckedTime)
 	}
 	l.CircuitID, l.RemoteID = lease.RelayIDs(r.RelayInfo)
 	l.RelayInfo = fmt.Sprintf("%x", r.RelayInfo)
@@ -97,7 +96,7 @@ func lineOf(r *journal.Record) (l line, ok bool) {
 }
 
 // wallOf converts a cluster time to wall time, relative to an event. It returns nil if there is no such time.
-func wallOf(r *journal.Record, i lease.Instant) *time.Time {
+func wallOf(r *history.Record, i lease.Instant) *time.Time {
 	if i == 0 || i == lease.Never {
 		return nil
 	}
@@ -108,7 +107,7 @@ func wallOf(r *journal.Record, i lease.Instant) *time.Time {
 func parseLine(b []byte) (line, error) {
 	var l line
 	err := json.Unmarshal(b, &l)
-	if err == nil && l.LogIndex == 0 && l.Kind != boundAlone && l.Kind != "gap" {
+	if err == nil && l.LogIndex == 0 && l.Kind != boundWithoutQuorum && l.Kind != "gap" {
 		err = fmt.Errorf("no log_index in %.80q", b)
 	}
 	return l, err

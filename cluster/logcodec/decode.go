@@ -162,7 +162,8 @@ func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 		a, bits := d.unit(c.Addr)
 		return storage.TakeLease{
 			Client: d.client(c.Client), Addr: a, Bits: bits, Left: lease.Seconds(c.Left),
-			Told: lease.Seconds(c.Told), Age: lease.Seconds(c.Age), Declined: c.Declined, Author: string(c.Author),
+			AckedTime: lease.Seconds(c.Told), Age: lease.Seconds(c.Age), Declined: c.Declined,
+			Author: string(c.Author),
 		}
 	case *raftlogv1.Command_ClearDeclined:
 		c := k.ClearDeclined
@@ -387,7 +388,7 @@ func (d *decoder) buckets(m *raftlogv1.SetBuckets) storage.Command {
 func (d *decoder) result(m *raftlogv1.Result) storage.Result {
 	d.check("Result", m)
 	r := storage.Result{
-		Refusal: storage.Refusal(d.octet("refusal", m.Refusal)), Told: lease.Seconds(m.Told), Known: m.Known,
+		Refusal: storage.Refusal(d.octet("refusal", m.Refusal)), AckedTime: lease.Seconds(m.Told), Known: m.Known,
 		Authoritative: m.Authoritative, Revision: m.Revision, Detail: string(m.Detail),
 	}
 	l := m.Lease
@@ -401,7 +402,7 @@ func (d *decoder) result(m *raftlogv1.Result) storage.Result {
 		Addr: a, Bits: bits, Client: lease.Key(l.Client), Status: lease.Status(d.octet("status", l.Status)),
 		Booked: lease.Instant(l.Booked), Reusable: lease.Instant(l.Reusable), Withheld: lease.Instant(l.Withheld),
 		Start: lease.Instant(l.Start),
-		Last:  lease.Instant(l.Last), Told: lease.Seconds(l.Told), HType: d.octet("htype", l.Htype),
+		Last:  lease.Instant(l.Last), AckedTime: lease.Seconds(l.Told), HType: d.octet("htype", l.Htype),
 		CHAddr: string(l.Chaddr), Hostname: string(l.Hostname), RelayInfo: string(l.RelayInfo),
 		BOOTP: l.Bootp, Counted: string(l.Counted), Class: string(l.Class), Firmware: l.Firmware,
 		Varies: l.Varies, Unnamed: l.Unnamed, Restored: lease.Restored(d.octet("restored", l.Restored)),

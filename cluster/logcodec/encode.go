@@ -92,7 +92,7 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 	case storage.TakeLease:
 		m.Kind = &raftlogv1.Command_TakeLease{TakeLease: &raftlogv1.TakeLease{
-			Client: client(c.Client), Addr: e.unit(c.Addr, c.Bits), Left: uint32(c.Left), Told: uint32(c.Told),
+			Client: client(c.Client), Addr: e.unit(c.Addr, c.Bits), Left: uint32(c.Left), Told: uint32(c.AckedTime),
 			Age: uint32(c.Age), Declined: c.Declined, Author: []byte(c.Author),
 		}}
 	case storage.ClearDeclined:
@@ -292,13 +292,13 @@ func (e *encoder) unit(a netip.Addr, bits uint8) []byte {
 func encodeResult(r storage.Result) (*raftlogv1.Result, error) {
 	e := &encoder{}
 	m := &raftlogv1.Result{
-		Refusal: uint32(r.Refusal), Told: uint32(r.Told), Known: r.Known, Authoritative: r.Authoritative,
+		Refusal: uint32(r.Refusal), Told: uint32(r.AckedTime), Known: r.Known, Authoritative: r.Authoritative,
 		Revision: r.Revision, Detail: []byte(r.Detail),
 		Lease: &raftlogv1.Lease{
 			Addr: e.unit(r.Lease.Addr, r.Lease.Bits), Client: []byte(r.Lease.Client), Status: uint32(r.Lease.Status),
 			Booked: int64(r.Lease.Booked), Reusable: int64(r.Lease.Reusable),
 			Withheld: int64(r.Lease.Withheld), Start: int64(r.Lease.Start),
-			Last: int64(r.Lease.Last), Told: uint32(r.Lease.Told), Htype: uint32(r.Lease.HType),
+			Last: int64(r.Lease.Last), Told: uint32(r.Lease.AckedTime), Htype: uint32(r.Lease.HType),
 			Chaddr: []byte(r.Lease.CHAddr), Hostname: []byte(r.Lease.Hostname),
 			RelayInfo: []byte(r.Lease.RelayInfo), Bootp: r.Lease.BOOTP,
 			Counted: []byte(r.Lease.Counted), Class: []byte(r.Lease.Class), Firmware: r.Lease.Firmware,

@@ -132,7 +132,7 @@ func story() []storage.Entry {
 			storage.DeleteLease{Addr: addr("10.67.1.11"), Force: true, Author: "anna", Client: clients[1].Key}),
 		one(t+404,
 			storage.TakeLease{
-				Client: clients[1], Addr: addr("10.67.1.20"), Left: 1800, Told: 3600, Age: 1800, Author: "anna",
+				Client: clients[1], Addr: addr("10.67.1.20"), Left: 1800, AckedTime: 3600, Age: 1800, Author: "anna",
 			},
 			storage.TakeLease{Addr: addr("10.67.1.21"), Left: 600, Declined: true, Author: "anna"}),
 		one(t+405, storage.Bind{Client: firmware, Link: link, Addr: addr("10.67.1.30"), Mode: storage.Selecting}),
@@ -171,7 +171,7 @@ func story() []storage.Entry {
 		}}),
 		one(t+418,
 			storage.Extend{Addr: addr("2001:db8:1000:ab00::"), Bits: 56, Key: router.Key},
-			storage.TakeLease{Client: router, Addr: addr("2001:db8:1000:ab00::"), Bits: 56, Left: 1800, Told: 3600},
+			storage.TakeLease{Client: router, Addr: addr("2001:db8:1000:ab00::"), Bits: 56, Left: 1800, AckedTime: 3600},
 			storage.ReleaseLease{Addr: addr("2001:db8:1000:ab00::"), Bits: 56, Author: "anna"},
 			storage.DeleteLease{Addr: addr("2001:db8:1000:ab00::"), Bits: 56, Author: "anna"}),
 		one(t+419,
@@ -187,7 +187,7 @@ func story() []storage.Entry {
 		one(t+421,
 			storage.NoteRecords{Term: 1, Records: []zone.Record{
 				{
-					Addr: addr("10.67.1.11"), Name: "printer.example.org", Client: clients[1].Key, Forward: zone.Standing,
+					Addr: addr("10.67.1.11"), Name: "printer.example.org", Client: clients[1].Key, Forward: zone.Present,
 					Reverse: zone.Uncertain, Written: t + 420,
 				},
 				{Addr: addr("2001:db8:67::ab"), Name: "db.example.org", Client: host.Key, Refused: zone.Static, Written: t + 420},

@@ -68,7 +68,7 @@ func fill(t *testing.T, v reflect.Value, seed *int) {
 		*x = storage.DrainNode{ID: storage.NodeID(rune('a' + n%26)), Drained: true}
 		return
 	case *[]storage.Result: // One of them has the same fields.
-		*x = []storage.Result{{Told: 67, Detail: string(rune('a' + n%26))}, {Refusal: storage.Exhausted}}
+		*x = []storage.Result{{AckedTime: 67, Detail: string(rune('a' + n%26))}, {Refusal: storage.Exhausted}}
 		return
 	case *netip.Prefix:
 		*x = netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 67, byte(n), 0}), 24)

@@ -139,14 +139,15 @@ func setClient(v reflect.Value, word string) error {
 func (p *player) setField(v reflect.Value, path, value string) error {
 	for name := range strings.SplitSeq(path, ".") {
 		index, err := strconv.ParseUint(name, 10, 8)
+		isSaved := func(field string) bool { return savedName(field) == name }
 		switch {
 		case v.Kind() == reflect.Slice && err == nil:
 			for v.Len() <= int(index) {
 				v.Set(reflect.Append(v, reflect.Zero(v.Type().Elem())))
 			}
 			v = v.Index(int(index))
-		case v.Kind() == reflect.Struct && v.FieldByName(name).IsValid():
-			v = v.FieldByName(name)
+		case v.Kind() == reflect.Struct && v.FieldByNameFunc(isSaved).IsValid():
+			v = v.FieldByNameFunc(isSaved)
 		default:
 			return fmt.Errorf("%s has no field %s", v.Type(), name)
 		}

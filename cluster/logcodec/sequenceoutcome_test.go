@@ -95,13 +95,22 @@ func (o outcome) add(name string, v reflect.Value) {
 	}
 }
 
+// savedName returns the name of a field in steps and results. These files never change, so a field keeps the
+// name under which it was first saved.
+func savedName(field string) string {
+	if field == "AckedTime" {
+		return "Told"
+	}
+	return field
+}
+
 // addByKind calls no String method, because a later release may add or reword one.
 func (o outcome) addByKind(name string, v reflect.Value) {
 	switch {
 	case v.Kind() == reflect.Struct:
 		for field, value := range v.Fields() {
 			if field.IsExported() {
-				o.add(strings.TrimPrefix(name+"."+field.Name, "."), value)
+				o.add(strings.TrimPrefix(name+"."+savedName(field.Name), "."), value)
 			}
 		}
 	case v.Kind() == reflect.Slice:

@@ -298,9 +298,9 @@ func (m *Mesh) Calls(id storage.NodeID) (yes bool) {
 	return yes
 }
 
-// Standing returns the latest standing of a member, and whether this node has just received it. The standing
-// is nil if there has been no contact with the member yet.
-func (m *Mesh) Standing(id storage.NodeID) (s *peerv1.Standing, current bool) {
+// TakeOverStatus returns the latest standing of a member, and whether this node has just received it. The
+// standing is nil if there has been no contact with the member yet.
+func (m *Mesh) TakeOverStatus(id storage.NodeID) (s *peerv1.Standing, current bool) {
 	m.with(id, func(p *peer) {
 		s = p.vitals.GetStanding()
 		current = time.Since(p.Heard()) < lasting

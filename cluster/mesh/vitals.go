@@ -29,7 +29,8 @@ func vacancyToProto(v leadership.Vacancy) *peerv1.Vacancy {
 }
 
 func vacancyFromProto(v *peerv1.Vacancy) leadership.Vacancy {
-	return leadership.Vacancy{Term: v.GetTerm(), Log: leadership.LogEnd{Term: v.GetLogTerm(), Index: v.GetLogIndex()}}
+	return leadership.Vacancy{Term: v.GetTerm(),
+		Log: leadership.LogEnd{Term: v.GetLogTerm(), Index: v.GetLogIndex()}}
 }
 
 func fromProto(v *peerv1.Vitals) *leadership.Vitals {

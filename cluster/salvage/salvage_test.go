@@ -92,7 +92,7 @@ func TestReplay_P1_AnUncommittedLeaseGoesToTheClientThatRenews(t *testing.T) {
 		if r := s.Revive(first, 0); r.Refusal != storage.Granted {
 			t.Fatal(r.Detail)
 		}
-		a := storagetest.Alone{State: s, Index: 1, At: storage.ViewOf(s).Clock()}
+		a := storagetest.NoQuorum{State: s, Index: 1, At: storage.ViewOf(s).Clock()}
 		for _, boots := range []storage.Bind{bind(2, 2, storage.Selecting), bind(6, 2, storage.Selecting)} {
 			if a.Apply(boots).Refusal == storage.Granted {
 				t.Errorf("client %q gets the address without a renewal", boots.Client.Key)
@@ -112,7 +112,7 @@ func TestReplay_P1_AnUncommittedLeaseOutlastsTheRecovery(t *testing.T) {
 	if r := s.Revive(first, 0); r.Refusal != storage.Granted {
 		t.Fatal(r.Detail)
 	}
-	a := storagetest.Alone{State: s, Index: 1, At: storage.ViewOf(s).Clock() + 600}
+	a := storagetest.NoQuorum{State: s, Index: 1, At: storage.ViewOf(s).Clock() + 600}
 	if err := a.Must(storage.EndRecovery{}); err != nil {
 		t.Fatal(err)
 	}

@@ -57,13 +57,11 @@ func (a *Answer) String() string {
 	return fmt.Sprintf("node %s of cluster %s answers at %s", a.Name, a.ClusterID, a.PeerAddr)
 }
 
-// via connects to a peer address. A nil function leaves that to the context.
-type via = trust.DialFunc
-
 // Seek calls all old nodes at once, and returns those whose certificate names their old cluster. An open port
 // proves nothing, because new nodes often reuse the old addresses. The authority is not checked, because it
 // may have been replaced. request may be nil. With stop, a node that can verify the warrant gets it.
-func Seek(ctx context.Context, old []storage.OldMember, request *peerv1.MeetRequest, stop bool, route via,
+func Seek(ctx context.Context, old []storage.OldMember, request *peerv1.MeetRequest, stop bool,
+	route trust.DialFunc,
 ) []*Answer {
 	answers := make([]*Answer, len(old))
 	var calls sync.WaitGroup
@@ -91,7 +89,7 @@ func Seek(ctx context.Context, old []storage.OldMember, request *peerv1.MeetRequ
 
 // call connects to a peer port without a certificate. ask gets the certificate of the node there, and the
 // cluster that it names. It returns the request to send, or nil.
-func call(ctx context.Context, addr string, route via,
+func call(ctx context.Context, addr string, route trust.DialFunc,
 	ask func(cluster string, c *x509.Certificate) *peerv1.MeetRequest,
 ) *peerv1.MeetReply {
 	ctx, cancel := context.WithTimeout(ctx, callMax)

@@ -2,9 +2,9 @@
 // cluster that was restored, or that has removed a member after a take-over, keeps calling the old nodes. The
 // calls need no common authority, but only a verified answer or warrant can stop a node.
 //
-//	splitbrain.go   the search, and its consequences on both sides
-//	call.go     the calls
-//	service.go  the periods in which this node has had a quorum
+//	splitbrain.go  the search, and its consequences on both sides
+//	call.go        the calls
+//	service.go     the periods in which this node has had a quorum
 //
 // This package is a shell.
 package splitbrain
@@ -52,7 +52,7 @@ type Options struct {
 	Folder  *disk.Folder
 	Logger  *slog.Logger // for warnings that repeat
 	Now     func() time.Time
-	Via     via
+	Via     trust.DialFunc
 	InTouch func() bool
 	Barrier func(context.Context) error
 	// Unused reports whether the cluster has granted no lease since its last recovery began.

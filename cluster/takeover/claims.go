@@ -40,8 +40,8 @@ func (t *Taker) Released() storage.NodeID {
 	return ""
 }
 
-// Standing returns this node's standing, for the other members.
-func (t *Taker) Standing() *peerv1.Standing {
+// TakeOverStatus returns this node's standing, for the other members.
+func (t *Taker) TakeOverStatus() *peerv1.Standing {
 	s := &peerv1.Standing{Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving()}
 	if s.GetClaim() != nil {
 		s.Served = t.o.Served()
@@ -86,7 +86,7 @@ func (t *Taker) Admits(id storage.NodeID) bool {
 	if n, _ := t.o.Member(id); n.Removed { // The peer port refuses it anyway.
 		return true
 	}
-	theirs, current := t.o.StandingOf(id)
+	theirs, current := t.o.TakeOverStatusOf(id)
 	mine, other := t.halves(id, &peerv1.Standing{Claim: own, Accepted: t.record.Load().GetAccepted()}, theirs)
 	return current && !t.running() && !mine.Conflict(other) && !t.Awaits(id, theirs)
 }
@@ -124,7 +124,7 @@ func (t *Taker) judge(id storage.NodeID, theirs *peerv1.Standing) redundancy.Mee
 	case theirs.GetCopy(), t.isDismissed(claim):
 		return redundancy.Dismiss
 	}
-	mine, other := t.halves(id, t.Standing(), theirs)
+	mine, other := t.halves(id, t.TakeOverStatus(), theirs)
 	leader := t.o.Leader()
 	mine.Served = t.o.Served()
 	mine.Whole = leader == t.o.Self || leader == id
@@ -175,7 +175,7 @@ func accept(r *peerv1.TakeOverRecord, c *peerv1.TakeOverClaim) {
 // runs and serves.
 func (t *Taker) claimant() (name string, now bool) {
 	for _, n := range t.o.Others() {
-		if s, current := t.o.StandingOf(n.ID); names(s.GetClaim(), t.o.Self) {
+		if s, current := t.o.TakeOverStatusOf(n.ID); names(s.GetClaim(), t.o.Self) {
 			return t.nameOf(n.ID), current && !s.GetHalted() && t.Claim() == nil
 		}
 	}
@@ -187,7 +187,7 @@ func (t *Taker) claimant() (name string, now bool) {
 func (t *Taker) Doubted(limit uint64) (term uint64) {
 	claims := []*peerv1.TakeOverClaim{t.Claim()}
 	for _, n := range t.o.Others() {
-		if s, _ := t.o.StandingOf(n.ID); !t.Stopped() && !s.GetHalted() && !t.isDismissed(s.GetClaim()) {
+		if s, _ := t.o.TakeOverStatusOf(n.ID); !t.Stopped() && !s.GetHalted() && !t.isDismissed(s.GetClaim()) {
 			claims = append(claims, s.GetClaim())
 		}
 	}

@@ -25,8 +25,8 @@ func survivor(t *testing.T) *Taker {
 		Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
 		Doubt: func(bool) string { return "" },
 		Self:  "n1", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
-		Member:     func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
-		StandingOf: func(storage.NodeID) (*peerv1.Standing, bool) { return &peerv1.Standing{}, true },
+		Member:           func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
+		TakeOverStatusOf: func(storage.NodeID) (*peerv1.Standing, bool) { return &peerv1.Standing{}, true },
 	}, saved)
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func survivor(t *testing.T) *Taker {
 func TestAdmits_OnlyAfterTheClaimIsAccepted(t *testing.T) {
 	for accepted, want := range map[uint64]bool{6: false, 7: true} {
 		taker := survivor(t)
-		taker.o.StandingOf = func(storage.NodeID) (*peerv1.Standing, bool) {
+		taker.o.TakeOverStatusOf = func(storage.NodeID) (*peerv1.Standing, bool) {
 			return &peerv1.Standing{Accepted: []uint64{accepted}}, true
 		}
 		if got := taker.Admits("n2"); got != want {

@@ -52,7 +52,7 @@ func (t *Taker) Copy() string {
 
 // Unused reports whether this node has begun a recovery by a take-over, and has served no client since.
 func (t *Taker) Unused() bool {
-	mine, _ := t.halves("", t.Standing(), nil)
+	mine, _ := t.halves("", t.TakeOverStatus(), nil)
 	return mine.Unused()
 }
 

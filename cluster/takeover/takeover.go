@@ -68,8 +68,8 @@ type Options struct {
 	// Member returns the record of a member, and Others the other members that are not removed.
 	Member func(storage.NodeID) (storage.Node, bool)
 	Others func() []storage.Node
-	// StandingOf is mesh.Mesh.Standing.
-	StandingOf func(storage.NodeID) (s *peerv1.Standing, current bool)
+	// TakeOverStatusOf is mesh.Mesh.TakeOverStatus.
+	TakeOverStatusOf func(storage.NodeID) (s *peerv1.Standing, current bool)
 	// Ask calls Join on another member.
 	Ask func(context.Context, storage.NodeID, *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error)
 
@@ -214,31 +214,32 @@ func (t *Taker) hasSign() bool {
 
 // TakeOver makes the running members continue without the absent members. Every running member must see the
 // same voters and the same absent members.
-func (t *Taker) TakeOver(ctx context.Context, wish redundancy.Wish) (redundancy.Continued, error) {
+func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest,
+) (redundancy.TakeOverResult, error) {
 	site, plan, request, err := t.plan(ctx)
 	if err == nil {
 		err = t.askAll(ctx, site, plan, request, true)
 	}
 	if err != nil {
-		return redundancy.Continued{}, err
+		return redundancy.TakeOverResult{}, err
 	}
-	out := redundancy.Continued{Survivors: site.Names(plan.Survivors), Absent: site.Names(plan.Absent)}
-	if why := out.Decide(wish, request.GetClaim().GetDoubt(), t.o.Recovers()); why != "" {
-		return redundancy.Continued{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
+	out := redundancy.TakeOverResult{Survivors: site.Names(plan.Survivors), Absent: site.Names(plan.Absent)}
+	if why := out.Decide(asked, request.GetClaim().GetDoubt(), t.o.Recovers()); why != "" {
+		return redundancy.TakeOverResult{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
-	request.Claim.Lasting = request.GetClaim().GetLasting() || wish.ClosePools
-	if request.Claim.Doubt = out.Doubt; wish.ValidateOnly {
+	request.Claim.Lasting = request.GetClaim().GetLasting() || asked.ClosePools
+	if request.Claim.Doubt = out.Doubt; asked.ValidateOnly {
 		return out, nil
 	}
 	if err := t.askAll(ctx, site, plan, request, false); err != nil {
-		return redundancy.Continued{}, err
+		return redundancy.TakeOverResult{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, armedFor)
 	defer cancel()
 	for !t.o.InTouch() { // Only real answers confirm a leader.
 		if !wallclock.Sleep(ctx, pollEvery) {
-			return redundancy.Continued{}, fmt.Errorf("%w: the survivors have elected no leader within %v: run dhcpctl "+
-				"cluster status, and repeat the command on this side only", storage.ErrRefused, armedFor)
+			return redundancy.TakeOverResult{}, fmt.Errorf("%w: the survivors have elected no leader within %v: "+
+				"run dhcpctl cluster status, and repeat the command on this side only", storage.ErrRefused, armedFor)
 		}
 	}
 	return out, nil
@@ -257,7 +258,7 @@ func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
 	}
 	claim := t.newClaim()
 	claim.Absent, claim.Yielded = []string{string(id)}, true
-	theirs, _ := t.o.StandingOf(id)
+	theirs, _ := t.o.TakeOverStatusOf(id)
 	if err := t.change(func(r *peerv1.TakeOverRecord) {
 		r.Claim = claim
 		accept(r, theirs.GetClaim()) // This node has its vote again, so a claim against it is outdated.
@@ -359,7 +360,7 @@ func (t *Taker) Run(ctx context.Context) error {
 		case <-wallclock.After(time.Second):
 		}
 		for _, n := range t.o.Others() {
-			if theirs, current := t.o.StandingOf(n.ID); current {
+			if theirs, current := t.o.TakeOverStatusOf(n.ID); current {
 				t.Meet(n.ID, theirs)
 			}
 		}

@@ -66,7 +66,7 @@ func (t *tool) printAlarms(list *adminv1.ListAlarmsResponse, wide bool) error {
 		below.add("remedy", all[0].GetRemedy())
 	}
 	for _, m := range list.GetMutes() {
-		below.add("muted", muteWords(m))
+		below.add("muted", describeMute(m))
 	}
 	if len(below) > 0 {
 		fmt.Fprintln(t.out)

@@ -44,7 +44,7 @@ is over. The command needs no quorum.`,
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "muted: %s", muteWords(resp.GetMute()))
+			return t.report(resp, "muted: %s", describeMute(resp.GetMute()))
 		},
 	}
 	c.Flags().StringVar(&duration, "for", "", "how long the alarm is muted, at most 90d")
@@ -69,7 +69,7 @@ func (t *tool) alarmUnmute() *cobra.Command {
 	})
 }
 
-func muteWords(m *adminv1.AlarmMute) string {
+func describeMute(m *adminv1.AlarmMute) string {
 	return fmt.Sprintf("%s (%s) until %s, by %s: %s", m.GetSubject(),
 		enumWord(m.GetSeverity(), "ALARM_SEVERITY_"), clock(m.GetEndTime()), m.GetAuthor(), m.GetReason())
 }

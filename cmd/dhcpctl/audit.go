@@ -62,7 +62,7 @@ func (t *tool) auditList() *cobra.Command {
 				for _, r := range all.GetRecords() {
 					table.add(r.GetNumber(), clock(r.GetTime()), orNone(r.GetAuthor()), roleWord(r.GetRole()), r.GetSource(),
 						r.GetMethod(), auditSubject(r), r.GetOutcome(), r.GetRevision(),
-						orNone(r.GetDescription()), valueWords(r.GetDiff()))
+						orNone(r.GetDescription()), describeValues(r.GetDiff()))
 				}
 				return table.print(t.out, wide)
 			})
@@ -85,7 +85,7 @@ func auditSubject(r *adminv1.AuditRecord) string {
 	case strings.HasPrefix(r.GetMethod(), "ReservationService/") && r.GetOutcome() == "granted":
 		return cmp.Or(r.GetDescription(), r.GetSubject())
 	case r.GetMethod() == "AccessService/UpdateAccount" && len(r.GetDiff().GetObjects()) > 0:
-		return valueWords(r.GetDiff())
+		return describeValues(r.GetDiff())
 	}
 	return orNone(r.GetSubject())
 }

@@ -24,8 +24,8 @@ func valuesOf(m *adminv1.AuditDiff) access.Diff {
 	return d
 }
 
-// valueWords returns the VALUES column, which describes the first objects of a record.
-func valueWords(m *adminv1.AuditDiff) string {
+// describeValues returns the VALUES column, which describes the first objects of a record.
+func describeValues(m *adminv1.AuditDiff) string {
 	const named = 2
 	if m.GetWithheld() {
 		return "only for administrators"
@@ -33,7 +33,7 @@ func valueWords(m *adminv1.AuditDiff) string {
 	d := valuesOf(m)
 	var parts []string
 	for _, o := range d.Objects[:min(len(d.Objects), named)] {
-		parts = append(parts, o.Words())
+		parts = append(parts, o.Describe())
 	}
 	if rest := len(d.Objects) - len(parts) + d.Omitted; rest > 0 {
 		parts = append(parts, fmt.Sprintf("%d more", rest))

@@ -86,7 +86,7 @@ func (t *tool) capture(ctx context.Context, streams []*captureStream, file strin
 			sources = append(sources, capture.Source{Node: s.node})
 		}
 	}
-	fmt.Fprintf(t.err, "capturing on %s, press Ctrl-C to stop\n", joinWords(names))
+	fmt.Fprintf(t.err, "capturing on %s, press Ctrl-C to stop\n", joinList(names))
 	if file == "" {
 		return t.follow(ctx, streams, messages, func(node string, m *adminv1.CapturedMessage) error {
 			if len(streams) > 1 {

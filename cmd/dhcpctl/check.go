@@ -273,9 +273,9 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 			known := muted["subnet "+s.GetPrefix()] || muted["pool "+p.GetRange()]
 			known = known || mayBeFull(p) // Its alarm says whether a device waits.
 			if empty[p.GetRange()] {
-				all = append(all, poolUsage{poolWords(p), 100, known})
+				all = append(all, poolUsage{describePool(p), 100, known})
 			} else if share, ok := shareOf(p.GetUsage()); ok {
-				all = append(all, poolUsage{poolWords(p), share, known})
+				all = append(all, poolUsage{describePool(p), share, known})
 			}
 		}
 	}
@@ -311,7 +311,7 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 	if more := full - len(named); more > 0 {
 		named = append(named, fmt.Sprintf("and %d more", more))
 	}
-	out.text = fmt.Sprintf("%d of %s nearly full: %s", full, count(uint64(len(all)), "pool"), joinWords(named))
+	out.text = fmt.Sprintf("%d of %s nearly full: %s", full, count(uint64(len(all)), "pool"), joinList(named))
 	return out
 }
 

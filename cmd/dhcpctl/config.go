@@ -249,7 +249,7 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 		return err
 	}
 	if d.GetStrandedCount() > 0 {
-		why = append(why, strandedWords(d))
+		why = append(why, describeUnentitled(d))
 	}
 	why = append(why, d.GetConflicts()...)
 	if incomplete(d.GetRehearsal()) {

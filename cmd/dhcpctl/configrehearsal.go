@@ -25,8 +25,8 @@ func incomplete(r *adminv1.Rehearsal) bool {
 	})
 }
 
-// strandedWords counts the clients that cannot keep their addresses, once for each address.
-func strandedWords(d *adminv1.DiffConfigResponse) string {
+// describeUnentitled counts the clients that cannot keep their addresses, once for each address.
+func describeUnentitled(d *adminv1.DiffConfigResponse) string {
 	return rehearsal.Counted(int(d.GetStrandedCount()), "client would lose its address",
 		"clients would lose their addresses")
 }
@@ -36,7 +36,7 @@ func strandedForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 	if d.GetStrandedCount() == 0 {
 		return
 	}
-	fmt.Fprintf(w, "\n%s:\n", strandedWords(d))
+	fmt.Fprintf(w, "\n%s:\n", describeUnentitled(d))
 	for i, s := range d.GetStranded() {
 		if i == strandedShown {
 			fmt.Fprintf(w, "  and %d more; -o json lists all\n", d.GetStrandedCount()-strandedShown)

@@ -330,7 +330,7 @@ func (l *link) unreachable(s *status.Status) string {
 	case len(l.servers) > 0 && cause != nil:
 		return fmt.Sprintf("no node reachable: %s", strings.ReplaceAll(cause.Error(), "\n", "; "))
 	case len(l.servers) > 0:
-		return fmt.Sprintf("no node reachable at %s: %s", joinWords(l.servers), s.Message())
+		return fmt.Sprintf("no node reachable at %s: %s", joinList(l.servers), s.Message())
 	case l.notLinux && l.socket == socketDefault:
 		return "no cluster is chosen: run dhcpctl login with the address of a node"
 	case errors.Is(cause, fs.ErrPermission):

@@ -168,7 +168,7 @@ func (t *tool) contextList() *cobra.Command {
 					if name == nameOr(f.Current, contexts.Local) {
 						name += " *"
 					}
-					table.add(name, joinWords(s.Servers)+s.Socket, orNone(s.Cert), orNone(s.Key), orNone(s.CA))
+					table.add(name, joinList(s.Servers)+s.Socket, orNone(s.Cert), orNone(s.Key), orNone(s.CA))
 				}
 				return table.print(t.out, wide)
 			})
@@ -203,7 +203,7 @@ func (t *tool) contextUse() *cobra.Command {
 func (t *tool) findContext(c *cobra.Command, name string) (contexts.File, error) {
 	f, err := contexts.Read(t.getenv)
 	if err == nil && !slices.Contains(f.Names(), name) {
-		err = usagef(c, "context %s: not found: use one of %s", name, joinWords(f.Names()))
+		err = usagef(c, "context %s: not found: use one of %s", name, joinList(f.Names()))
 	}
 	return f, err
 }
@@ -281,7 +281,7 @@ func (t *tool) applyContext(c *cobra.Command) error {
 	i := file.Find(name)
 	if i < 0 {
 		return usagef(c, "context %s: not found: use one of %s, or create it with dhcpctl "+
-			"context add %s", name, joinWords(file.Names()), name)
+			"context add %s", name, joinList(file.Names()), name)
 	}
 	t.link.take(&file.Contexts[i], func(flag, variable string) bool {
 		return flags.Changed(flag) || !named && t.getenv(variable) != ""

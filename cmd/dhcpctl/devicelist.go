@@ -147,7 +147,7 @@ func (t *tool) deviceTable(all *adminv1.ListDevicesResponse, wide bool) error {
 		}
 		table.add(orNone(d.GetName()), orNone(strings.Join(d.GetAddresses(), ",")),
 			orNone(cmp.Or(d.GetSubnetName(), d.GetSubnet())), d.GetKey(), orNone(manufacturer), seen,
-			yesNo(d.GetReserved()), orNone(joinWords(labels)), state)
+			yesNo(d.GetReserved()), orNone(joinList(labels)), state)
 	}
 	err := t.list(&table, wide, "no devices")
 	if all.GetNextPageToken() != "" {

@@ -158,7 +158,7 @@ func (t *tool) showFindings(found []checks.Finding) error {
 				return err
 			}
 			if m := f.Alarm.GetMute(); m != nil {
-				fmt.Fprintf(t.out, "%-8s %-14s %s\n", "", "", muteWords(m))
+				fmt.Fprintf(t.out, "%-8s %-14s %s\n", "", "", describeMute(m))
 			} else if f.Remedy != "" {
 				fmt.Fprintf(t.out, "%-8s %-14s → %s\n", "", "", f.Remedy)
 			}

@@ -111,7 +111,7 @@ func (t *tool) explainStatus(s *status.Status, answerLost bool) int {
 		fmt.Fprintf(t.err, "dhcpctl: %s\n", s.Message())
 		return exitUnreachable
 	case s.Code() == codes.Unavailable && reason == "" && t.link.trustErr.Load() != nil:
-		fmt.Fprintf(t.err, "dhcpctl: no trusted connection to %s: %v\n%s\n", joinWords(t.link.servers),
+		fmt.Fprintf(t.err, "dhcpctl: no trusted connection to %s: %v\n%s\n", joinList(t.link.servers),
 			*t.link.trustErr.Load(), t.link.trustRemedy(time.Now()))
 		return exitRefused
 	case s.Code() == codes.Unavailable && reason == "", s.Code() == codes.DeadlineExceeded && reason == "":
@@ -145,8 +145,8 @@ func (t *tool) showWayBack() {
 // wayBackWait is the timeout for the status request of showWayBack.
 const wayBackWait = 5 * time.Second
 
-// joinWords joins words for a sentence.
-func joinWords(words []string) string { return strings.Join(words, ", ") }
+// joinList joins words for a sentence.
+func joinList(words []string) string { return strings.Join(words, ", ") }
 
 // exactly requires one argument for each name, and reports the first missing argument.
 func exactly(names ...string) cobra.PositionalArgs { return between(len(names), names...) }

@@ -59,7 +59,7 @@ all events since that position, dhcpctl reports this.`,
 			}
 			for _, k := range kinds {
 				if !slices.Contains(eventKinds(), k) {
-					return usagef(c, "--kind %s: must be one of %s", k, joinWords(eventKinds()))
+					return usagef(c, "--kind %s: must be one of %s", k, joinList(eventKinds()))
 				}
 				kind := adminv1.EventKind_value["EVENT_KIND_"+strings.ToUpper(k)]
 				a.req.Kinds = append(a.req.Kinds, adminv1.EventKind(kind))
@@ -72,7 +72,7 @@ all events since that position, dhcpctl reports this.`,
 	}
 	c.Flags().StringVar(&a.req.After, "after", "",
 		"start after the event at this position; 0: start with the node's oldest event (default: now)")
-	c.Flags().StringSliceVar(&kinds, "kind", nil, "only these kinds of events: "+joinWords(eventKinds()))
+	c.Flags().StringSliceVar(&kinds, "kind", nil, "only these kinds of events: "+joinList(eventKinds()))
 	c.Flags().StringVar(&a.req.Subnet, "subnet", "", "limit lease events to addresses in this subnet")
 	c.Flags().StringVar(&a.req.Search, "search", "", "limit lease events to those that contain this text")
 	c.Flags().IntVar(&count, "count", 0, "stop after this many events (default never)")

@@ -40,7 +40,7 @@ func TestEvents_GoesOn(t *testing.T) {
 	var complaints bytes.Buffer
 	code := make(chan int)
 	go func() {
-		code <- run([]string{"--socket", socket, "events", "--after", "0", "--kind", "config,node", "--count", "8"},
+		code <- run([]string{"--socket", socket, "events", "--after", "0", "--kind", "config,node", "--count", "5"},
 			terminal{out: to, err: &complaints, getenv: func(string) string { return "" }})
 		to.Close()
 	}()
@@ -53,7 +53,6 @@ func TestEvents_GoesOn(t *testing.T) {
 	}
 	for _, text := range []string{
 		"node n1 joined", "node n2 changed", "node n3 changed",
-		"node n1 changed", "node n2 changed", "node n3 changed", // The fixture has upgraded the nodes.
 		"revision 1 in force, by test: first",
 	} {
 		want(text)

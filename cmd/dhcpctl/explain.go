@@ -211,7 +211,7 @@ func (t *tool) switchToNode(c *cobra.Command, name string) error {
 		t.conn, t.link = conn, there
 		return nil
 	}
-	return fmt.Errorf("node %s: not found: the cluster has %s", name, joinWords(names))
+	return fmt.Errorf("node %s: not found: the cluster has %s", name, joinList(names))
 }
 
 // explanation prints an explanation in human-readable form.
@@ -223,7 +223,7 @@ func (t *tool) explanation(x *adminv1.ExplainResponse, wide bool) error {
 	for _, s := range x.GetSteps() {
 		p.add(s.GetTopic(), s.GetText())
 	}
-	p.add("answer", answerWords(x))
+	p.add("answer", describeAnswer(x))
 	p.add("outcome", x.GetOutcome()+": "+x.GetOutcomeMeaning())
 	if x.GetOutcomeAdvice() != "" {
 		p.add("what to do", x.GetOutcomeRemedy())
@@ -246,8 +246,8 @@ func (t *tool) explanation(x *adminv1.ExplainResponse, wide bool) error {
 	return nil
 }
 
-// answerWords describes the reply that the client would get.
-func answerWords(x *adminv1.ExplainResponse) string {
+// describeAnswer describes the reply that the client would get.
+func describeAnswer(x *adminv1.ExplainResponse) string {
 	if x.GetReply() == "" {
 		return "none: the client gets no answer"
 	}
@@ -279,7 +279,7 @@ func explanationTables(x *adminv1.ExplainResponse) []columns {
 	for _, p := range x.GetPools() {
 		u := p.GetUsage()
 		pools.add(p.GetRange(), yesNo(p.GetOpen()), u.GetUsed(), u.GetSize(), u.GetDeclined(),
-			orNone(joinWords(p.GetClasses())))
+			orNone(joinList(p.GetClasses())))
 	}
 	sent := columns{names: []string{"OPTION", "NAME", "VALUE", "FROM"}}
 	left := columns{names: []string{"LEFT OUT", "NAME", "VALUE", "WHY"}}

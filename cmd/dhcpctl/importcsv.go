@@ -73,7 +73,7 @@ func (t *tool) importCSV() *cobra.Command {
 				Table: file, Subnet: subnet, Source: source, Accept: accept, Columns: named,
 				OldDeviceGone: old.gone, WithoutNodes: old.without, ValidateOnly: true,
 			}
-			err = t.checkStatement(c, old, func() (*adminv1.FreedAddresses, error) {
+			err = t.checkDeclaration(c, old, func() (*adminv1.FreedAddresses, error) {
 				resp, err := t.importRows(c, req)
 				if !apply && resp.GetFreed() != nil { // A preview needs no confirmation.
 					resp.Freed.Addresses = nil
@@ -211,7 +211,7 @@ func rowDetails(w io.Writer, resp *adminv1.ImportReservationsResponse, all, appl
 		fmt.Fprintf(w, "and %s more, listed by --all\n", count(more, "row"))
 	}
 	if resp.GetFreed() != nil {
-		fmt.Fprintln(w, strings.TrimSpace(freedWords(resp.GetFreed(), applied)))
+		fmt.Fprintln(w, strings.TrimSpace(describeFreed(resp.GetFreed(), applied)))
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/server/admin/authz"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/coverage"
@@ -37,7 +38,7 @@ type troubled struct {
 	*admintest.Cluster
 	t       *testing.T
 	options admin.Options
-	status  func(*admin.ClusterStatus)
+	status  func(*membership.Status)
 	ago     time.Duration // the age of every instant in the state
 	token   string        // a program uses it as soon as the node runs
 }
@@ -45,10 +46,10 @@ type troubled struct {
 func newTroubled(t *testing.T) *troubled { return troubledFrom(t, admintest.Sample) }
 
 func troubledFrom(t *testing.T, site func(testing.TB) *admintest.Cluster) *troubled {
-	return &troubled{Cluster: site(t), t: t, status: func(*admin.ClusterStatus) {}}
+	return &troubled{Cluster: site(t), t: t, status: func(*membership.Status) {}}
 }
 
-func (c *troubled) Status() admin.ClusterStatus {
+func (c *troubled) Status() membership.Status {
 	st := c.Cluster.Status()
 	c.status(&st)
 	return st
@@ -91,11 +92,11 @@ func (c *troubled) clones(n uint8) {
 // A cause causes a problem.
 type cause func(*troubled)
 
-func seen(change func(*admin.ClusterStatus)) cause { return func(c *troubled) { c.status = change } }
+func seen(change func(*membership.Status)) cause { return func(c *troubled) { c.status = change } }
 
 func partial(p membership.Cause) cause {
 	p.Node, p.Text = "n2", "measured"
-	return seen(func(st *admin.ClusterStatus) { st.Causes = []membership.Cause{p} })
+	return seen(func(st *membership.Status) { st.Causes = []membership.Cause{p} })
 }
 
 // refused makes two devices on the link of 10.68.0.0/24 ask in vain.
@@ -114,15 +115,15 @@ func refused(o outcome.Outcome, pools int, prefixes bool) cause {
 
 func overheard(replies uint64) cause {
 	return func(c *troubled) {
-		c.options.Foreign = func() []admin.ForeignServer {
-			return []admin.ForeignServer{{Addr: netip.MustParseAddr("192.168.1.1"), Interface: "eth0", Heard: replies}}
+		c.options.Foreign = func() []alarms.ForeignServer {
+			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("192.168.1.1"), Interface: "eth0", Heard: replies}}
 		}
 	}
 }
 
-func reported(r admin.NodeReport) cause {
+func reported(r alarms.NodeReport) cause {
 	return func(c *troubled) {
-		c.options.AskNode = func(context.Context, storage.NodeID) (admin.NodeReport, error) { return r, nil }
+		c.options.AskNode = func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return r, nil }
 	}
 }
 
@@ -135,9 +136,9 @@ type oneRelay func(s *coverage.Source, member int)
 
 func measured(f oneRelay) cause { return func(c *troubled) { c.options.Sources = f } }
 
-func (oneRelay) Forget(*admin.ClusterStatus, netip.Addr) {}
+func (oneRelay) Forget(*membership.Status, netip.Addr) {}
 
-func (f oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.NodeID]*coverage.Report {
+func (f oneRelay) Reports(st *membership.Status, _ time.Duration) map[storage.NodeID]*coverage.Report {
 	all, now := map[storage.NodeID]*coverage.Report{}, time.Now().UnixMilli()
 	for i, m := range st.Members {
 		s := coverage.Source{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1"), Evidence: coverage.Evidence{Last: now}}
@@ -179,25 +180,25 @@ func (noBootFiles) Fetches([]string) []*adminv1.BootFetch { return nil }
 func causes() map[string]cause {
 	all := causesInState()
 	for kind, f := range map[string]cause{
-		"both_took_over":  seen(func(st *admin.ClusterStatus) { st.Members[1].Trouble, st.Members[1].Split = "split", true }),
-		"old_cluster":     seen(func(st *admin.ClusterStatus) { st.Predecessor = "n9 runs" }),
-		"new_cluster":     seen(func(st *admin.ClusterStatus) { st.Successor = "a node at 10.67.0.9 runs" }),
-		"no_leader":       seen(func(st *admin.ClusterStatus) { st.Leader = "" }),
-		"disks_full":      seen(func(st *admin.ClusterStatus) { st.DisksFull = true }),
-		"commits_stalled": seen(func(st *admin.ClusterStatus) { st.CommitWait = time.Minute }),
-		"log_unapplied":   seen(func(st *admin.ClusterStatus) { st.Leader, st.LossesBearable, st.Unapplied = "", -1, 9 }),
-		"disk_full":       seen(func(st *admin.ClusterStatus) { st.Disk.Free, st.Disk.Total = 90<<20, 1000<<20 }),
-		"disk_low":        seen(func(st *admin.ClusterStatus) { st.Disk.Free, st.Disk.Total = 120<<20, 1000<<20 }),
-		"no_margin":       seen(func(st *admin.ClusterStatus) { st.Members, st.LossesBearable = st.Members[:1], 0 }),
-		"level_too_low":   seen(func(st *admin.ClusterStatus) { st.Unplaced = true }),
-		"node_trouble":    seen(func(st *admin.ClusterStatus) { st.Members[1].Trouble = "its state differs" }),
-		"node_not_responding": seen(func(st *admin.ClusterStatus) {
+		"both_took_over":  seen(func(st *membership.Status) { st.Members[1].Trouble, st.Members[1].Split = "split", true }),
+		"old_cluster":     seen(func(st *membership.Status) { st.Predecessor = "n9 runs" }),
+		"new_cluster":     seen(func(st *membership.Status) { st.Successor = "a node at 10.67.0.9 runs" }),
+		"no_leader":       seen(func(st *membership.Status) { st.Leader = "" }),
+		"disks_full":      seen(func(st *membership.Status) { st.DisksFull = true }),
+		"commits_stalled": seen(func(st *membership.Status) { st.CommitWait = time.Minute }),
+		"log_unapplied":   seen(func(st *membership.Status) { st.Leader, st.LossesBearable, st.Unapplied = "", -1, 9 }),
+		"disk_full":       seen(func(st *membership.Status) { st.Disk.Free, st.Disk.Total = 90<<20, 1000<<20 }),
+		"disk_low":        seen(func(st *membership.Status) { st.Disk.Free, st.Disk.Total = 120<<20, 1000<<20 }),
+		"no_margin":       seen(func(st *membership.Status) { st.Members, st.LossesBearable = st.Members[:1], 0 }),
+		"level_too_low":   seen(func(st *membership.Status) { st.Unplaced = true }),
+		"node_trouble":    seen(func(st *membership.Status) { st.Members[1].Trouble = "its state differs" }),
+		"node_not_responding": seen(func(st *membership.Status) {
 			st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
 		}),
-		"data_folder_lost":   seen(func(st *admin.ClusterStatus) { st.LostFolder = "/var/lib/port67" }),
-		"node_drained":       seen(func(st *admin.ClusterStatus) { st.Members, st.Members[1].Node.Drained = st.Members[:2], true }),
-		"room_at_risk":       seen(func(st *admin.ClusterStatus) { st.Members[0].Node.Room, st.Members[1].Node.Room = "east", "east" }),
-		"upgrade_unfinished": seen(func(st *admin.ClusterStatus) { st.Members[1].Node.Version = "v0.0.9" }),
+		"data_folder_lost":   seen(func(st *membership.Status) { st.LostFolder = "/var/lib/port67" }),
+		"node_drained":       seen(func(st *membership.Status) { st.Members, st.Members[1].Node.Drained = st.Members[:2], true }),
+		"room_at_risk":       seen(func(st *membership.Status) { st.Members[0].Node.Room, st.Members[1].Node.Room = "east", "east" }),
+		"upgrade_unfinished": seen(func(st *membership.Status) { st.Members[1].Node.Version = "v0.0.9" }),
 		"calls_fail":         partial(membership.Cause{}),
 		"disk_slow":          partial(membership.Cause{Disk: true}),
 		"node_far":           partial(membership.Cause{Far: true}),
@@ -209,7 +210,7 @@ func causes() map[string]cause {
 		"no_prefix_pool":     refused(outcome.NoOpenPool, 0, true),
 		"foreign_server":     overheard(9),
 		"stray_reply":        overheard(1),
-		"unknown": reported(admin.NodeReport{Alarms: map[string]string{"alarms": "they are old"}, Details: []*adminv1.Alarm{{
+		"unknown": reported(alarms.NodeReport{Alarms: map[string]string{"alarms": "they are old"}, Details: []*adminv1.Alarm{{
 			Subject: "alarms", Text: "they are old", Kind: "unknown", Title: "The alarms are out of date", Severity: warning,
 			Area: "cluster", Page: "alarms.md", Details: "the alarms are old", Remedy: "report this bug",
 		}}}),
@@ -222,7 +223,7 @@ func causes() map[string]cause {
 		"boot_files_missing": func(c *troubled) { c.options.Boot = noBootFiles{} },
 		"link_deserted": func(c *troubled) {
 			missingInterface(c)
-			c.status = func(st *admin.ClusterStatus) { st.Members, st.LossesBearable = st.Members[:1], 0 }
+			c.status = func(st *membership.Status) { st.Members, st.LossesBearable = st.Members[:1], 0 }
 		},
 		"offers_untaken": measured(func(s *coverage.Source, member int) {
 			if s.Results.Finished = s.Last - 1000; member == 0 {
@@ -251,8 +252,8 @@ func causes() map[string]cause {
 			c.options.Site = func() (*tls.Certificate, error) { return nil, errors.New("permission denied") }
 		},
 		"site_certificates_differ": func(c *troubled) {
-			c.options.AskNode = func(_ context.Context, id storage.NodeID) (admin.NodeReport, error) {
-				return admin.NodeReport{Site: new("dhcp.example.org\n" + string(id))}, nil
+			c.options.AskNode = func(_ context.Context, id storage.NodeID) (alarms.NodeReport, error) {
+				return alarms.NodeReport{Site: new("dhcp.example.org\n" + string(id))}, nil
 			}
 		},
 	} {
@@ -290,7 +291,7 @@ func causesInState() map[string]cause {
 			"pools: [{range: 10.67.1.5-10.67.1.7, classes: [a]}, {range: 10.67.2.0/24, classes: [b]}]}]"),
 		"service_address_taken": func(c *troubled) {
 			c.configure("subnets: [{prefix: 10.67.0.0/16, service-address: 10.67.0.67}]")
-			c.status = func(st *admin.ClusterStatus) {
+			c.status = func(st *membership.Status) {
 				st.Members[1].Node.Addresses = []netip.Addr{netip.MustParseAddr("10.67.0.67")}
 			}
 		},
@@ -302,7 +303,7 @@ func causesInState() map[string]cause {
 			const subnet = "subnets: [{prefix: 10.67.0.0/16, without-quorum: {reservations: on}"
 			c.configure(subnet + `, reservations: [{hardware: "02:67:00:00:00:77", address: 10.67.0.77}]}]`)
 			c.configure(subnet + "}]")
-			c.status = func(st *admin.ClusterStatus) {
+			c.status = func(st *membership.Status) {
 				st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
 			}
 		},

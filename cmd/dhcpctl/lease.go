@@ -120,7 +120,7 @@ func parseStatuses(c *cobra.Command, words []string) ([]adminv1.LeaseStatus, err
 	for _, w := range words {
 		n, ok := adminv1.LeaseStatus_value["LEASE_STATUS_"+strings.ToUpper(w)]
 		if !ok || n == 0 {
-			return nil, usagef(c, "--status %s: must be one of %s", w, joinWords(leaseStatuses()))
+			return nil, usagef(c, "--status %s: must be one of %s", w, joinList(leaseStatuses()))
 		}
 		statuses = append(statuses, adminv1.LeaseStatus(n))
 	}
@@ -427,4 +427,4 @@ quarantine earlier, use dhcpctl lease clear-declined.`,
 }
 
 // relayValue returns a circuit ID or remote ID as it can be typed into a reservation.
-func relayValue(shown string) string { return config.RelayValueWords(shown) }
+func relayValue(shown string) string { return config.FormatRelayValue(shown) }

@@ -48,7 +48,7 @@ addresses that you have quarantined yourself. All nodes must be running.`,
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "%s", clearedWords(resp, cmp.Or(address, "--all")))
+			return t.report(resp, "%s", describeCleared(resp, cmp.Or(address, "--all")))
 		},
 	}
 	c.Flags().BoolVar(&all, "all", false, "put all declined addresses back into service")
@@ -56,13 +56,14 @@ addresses that you have quarantined yourself. All nodes must be running.`,
 	return t.asks(c)
 }
 
-// clearedWords says which addresses were cleared, and when they are free. argument selects them in a command.
-func clearedWords(resp *adminv1.ClearDeclinedResponse, argument string) string {
+// describeCleared says which addresses were cleared, and when they are free. argument selects them in a
+// command.
+func describeCleared(resp *adminv1.ClearDeclinedResponse, argument string) string {
 	words := "no address is declined"
 	if cleared := resp.GetAddresses(); resp.GetBooked() == 0 && len(cleared) > 0 {
-		return "back in service: " + joinWords(cleared)
+		return "back in service: " + joinList(cleared)
 	} else if len(cleared) > 0 {
-		words = "quarantine ended: " + joinWords(cleared)
+		words = "quarantine ended: " + joinList(cleared)
 	}
 	if resp.GetBooked() == 0 {
 		return words

@@ -230,7 +230,7 @@ func (l *login) authority() (ca []byte, err error) {
 	signs := func(ca []byte) bool { return client.TLS(poolOf(ca)).VerifyConnection(state) == nil }
 	root := state.PeerCertificates[len(state.PeerCertificates)-1].Raw
 	ca = certs.PEM(root)
-	seen, at := certs.Fingerprint(root), joinWords(l.saved.Servers)
+	seen, at := certs.Fingerprint(root), joinList(l.saved.Servers)
 	var given []byte
 	if l.link.ca != "" {
 		if given, err = readPEM(l.link.ca); err != nil {

@@ -205,13 +205,13 @@ func nounOnly(c *cobra.Command, args []string) error {
 		}
 	}
 	if len(args) == 0 {
-		return usagef(c, "%s: a command is missing: use one of %s", c.CommandPath(), joinWords(verbs))
+		return usagef(c, "%s: a command is missing: use one of %s", c.CommandPath(), joinList(verbs))
 	}
 	c.SuggestionsMinimumDistance = 2 // edit distance
 	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
-		return usagef(c, "%s: unknown command %q: did you mean %s", c.CommandPath(), args[0], joinWords(near))
+		return usagef(c, "%s: unknown command %q: did you mean %s", c.CommandPath(), args[0], joinList(near))
 	}
-	return usagef(c, "%s: unknown command %q: use one of %s", c.CommandPath(), args[0], joinWords(verbs))
+	return usagef(c, "%s: unknown command %q: use one of %s", c.CommandPath(), args[0], joinList(verbs))
 }
 
 // needsLinux makes a command refuse to run on other systems, before it checks its arguments.

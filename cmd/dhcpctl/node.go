@@ -50,7 +50,7 @@ func (t *tool) nodeTable(nodes []*adminv1.Node, wide bool) error {
 	for _, n := range nodes {
 		table.add(nodeName(n), enumWord(n.GetRole(), "NODE_ROLE_"), nodeStatus(n), n.GetLag(),
 			answeredShare(n, total), nodeSeen(n), orNone(n.GetVersion()), orNone(n.GetPeerAddress()),
-			orNone(n.GetAdminAddress()), orNone(joinWords(n.GetAddresses())), n.GetId(), n.GetBuckets(),
+			orNone(n.GetAdminAddress()), orNone(joinList(n.GetAddresses())), n.GetId(), n.GetBuckets(),
 			orNone(n.GetRoom()))
 	}
 	return table.print(t.out, wide)
@@ -143,7 +143,7 @@ func (t *tool) nodeShow() *cobra.Command {
 				p.add("feature level", fmt.Sprint(n.GetLevel()))
 				p.add("peer address", n.GetPeerAddress())
 				p.add("admin address", n.GetAdminAddress())
-				p.add("addresses", joinWords(n.GetAddresses()))
+				p.add("addresses", joinList(n.GetAddresses()))
 				return p.print(t.out)
 			})
 		},

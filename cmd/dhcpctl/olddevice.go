@@ -51,9 +51,9 @@ func withoutNodeFlag(f *pflag.FlagSet, names *[]string) {
 		"responding; the old device must stay off until its booking ends; may be repeated")
 }
 
-// checkStatement asks for the confirmation that --without-node needs. A dry run finds the leases that the
+// checkDeclaration asks for the confirmation that --without-node needs. A dry run finds the leases that the
 // question names.
-func (t *tool) checkStatement(c *cobra.Command, o oldDevice, dryRun func() (*adminv1.FreedAddresses, error),
+func (t *tool) checkDeclaration(c *cobra.Command, o oldDevice, dryRun func() (*adminv1.FreedAddresses, error),
 ) error {
 	if !o.gone && len(o.without) > 0 {
 		return usagef(c, "%s: --without-node requires --old-device-gone", c.CommandPath())
@@ -72,13 +72,13 @@ func (t *tool) checkStatement(c *cobra.Command, o oldDevice, dryRun func() (*adm
 	return t.confirm(c, "%s", strings.Join(questions, "\n"))
 }
 
-// stated makes a change after checkStatement.
+// stated makes a change after checkDeclaration.
 func stated[R interface {
 	GetFreed() *adminv1.FreedAddresses
 }](t *tool, c *cobra.Command, o oldDevice,
 	change func(dry bool) (R, error),
 ) (none R, err error) {
-	err = t.checkStatement(c, o, func() (*adminv1.FreedAddresses, error) {
+	err = t.checkDeclaration(c, o, func() (*adminv1.FreedAddresses, error) {
 		resp, err := change(true)
 		return resp.GetFreed(), err
 	})
@@ -119,8 +119,8 @@ func offUntil(until *timestamppb.Timestamp) string {
 	return "off until " + clock(until)
 }
 
-// freedWords returns the lines about deleted leases, each after a line break.
-func freedWords(freed *adminv1.FreedAddresses, applied bool) string {
+// describeFreed returns the lines about deleted leases, each after a line break.
+func describeFreed(freed *adminv1.FreedAddresses, applied bool) string {
 	verb := "to delete"
 	if applied {
 		verb = "deleted"
@@ -141,8 +141,8 @@ func freedWords(freed *adminv1.FreedAddresses, applied bool) string {
 	return words.String()
 }
 
-// blockWords says what blocks the address of a reservation, and the remedy if there is one.
-func blockWords(r *adminv1.Reservation) string {
+// describeBlock says what blocks the address of a reservation, and the remedy if there is one.
+func describeBlock(r *adminv1.Reservation) string {
 	return strings.TrimSuffix(r.GetBlocked().GetReason()+": "+r.GetBlocked().GetRemedy(), ": ")
 }
 
@@ -152,7 +152,7 @@ func (t *tool) warnOfBlocks(list []*adminv1.Reservation) {
 	var lines []string
 	for _, r := range list {
 		if x := r.GetBlocked(); x != nil && x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED {
-			lines = append(lines, blockWords(r))
+			lines = append(lines, describeBlock(r))
 		}
 	}
 	if more := len(lines) - shown; more > 0 {

@@ -38,7 +38,7 @@ func (t *tool) checkFlags(c *cobra.Command) error {
 			c.CommandPath())
 	}
 	return &usageError{
-		text: fmt.Sprintf("-o %s: must be one of %s", t.format, joinWords(outputFormats())), command: "dhcpctl",
+		text: fmt.Sprintf("-o %s: must be one of %s", t.format, joinList(outputFormats())), command: "dhcpctl",
 	}
 }
 

@@ -183,11 +183,11 @@ func formatOption(o load.ProbeOption) (name, value string) {
 	if name = def.Name; name == "" {
 		name = fmt.Sprintf("option-%d", o.Code)
 	}
-	if value = load.Words(o.Code, o.Data); value != "" {
+	if value = load.FormatOption(o.Code, o.Data); value != "" {
 		return name, value
 	}
 	if v, err := definitions.Decode(def, o.Data); err == nil {
-		return name, option.Words(v)
+		return name, option.Format(v)
 	}
 	return name, option.Raw(o.Data)
 }

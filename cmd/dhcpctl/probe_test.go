@@ -28,11 +28,11 @@ func TestProbe_ValuesInWords(t *testing.T) {
 		if err != nil {
 			t.Fatalf("option %d: %v", code, err)
 		}
-		if load.Words(code, data) != "" {
+		if load.FormatOption(code, data) != "" {
 			read++
 		}
-		if _, got := formatOption(load.ProbeOption{Code: code, Data: data}); got != option.Words(v) {
-			t.Errorf("option %d, % x: %q, want %q", code, data, got, option.Words(v))
+		if _, got := formatOption(load.ProbeOption{Code: code, Data: data}); got != option.Format(v) {
+			t.Errorf("option %d, % x: %q, want %q", code, data, got, option.Format(v))
 		}
 	}
 	if read < 60 {

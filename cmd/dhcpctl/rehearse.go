@@ -139,7 +139,7 @@ func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
 	if errors.Is(err, rehearse.ErrNothingCompared) {
 		if len(result.Others) > 0 {
 			return fmt.Errorf("%w: the answers are from %s, with addresses that are not in %s: check --from, or "+
-				"name the server with --old-server", err, joinWords(result.Others), k.config)
+				"name the server with --old-server", err, joinList(result.Others), k.config)
 		}
 		return fmt.Errorf("%w: record both directions on the old server with %s", err, capture.Command)
 	}
@@ -292,7 +292,7 @@ func (j *rehearseJob) open(stdin io.Reader) (*capture.Merged, *capture.Datagram,
 	first, err := all.Next()
 	if errors.Is(err, io.EOF) {
 		err = fmt.Errorf("%s: the capture has no DHCP message: record it on the old server with %s",
-			joinWords(j.captures), capture.Command)
+			joinList(j.captures), capture.Command)
 	}
 	return all, first, err
 }

@@ -149,7 +149,7 @@ func rehearsalNotes(j *rehearseJob, k *importJob, r *rehearse.Result, leases *im
 	notes := []string{"Without a capture, only addresses are compared. Add --capture to compare settings too."}
 	if r.Messages > 0 {
 		notes[0] = fmt.Sprintf("Compared %s of %s (%s), from %s in %s.",
-			rehearsal.Counted(r.Compared, "answer", "answers"), k.server, joinWords(r.Servers),
+			rehearsal.Counted(r.Compared, "answer", "answers"), k.server, joinList(r.Servers),
 			rehearsal.Counted(r.Messages, "message", "messages"), shortSpan(r.Last.Sub(r.First).Round(time.Second)))
 	}
 	note := func(n int, one, many, rest string) {
@@ -157,7 +157,7 @@ func rehearsalNotes(j *rehearseJob, k *importJob, r *rehearse.Result, leases *im
 			notes = append(notes, rehearsal.Counted(n, one, many)+rest)
 		}
 	}
-	note(len(r.Others), "other server was", "other servers were", " ignored: "+joinWords(r.Others)+".")
+	note(len(r.Others), "other server was", "other servers were", " ignored: "+joinList(r.Others)+".")
 	note(r.Unanswered, "client is", "clients are", " not checked, because the capture lacks answers of the "+
 		"old server. If another server keeps these clients, name the old servers with --old-server. Otherwise "+
 		"record on each old server with "+capture.Command)

@@ -95,8 +95,8 @@ func (t *tool) relayTable(relays []*adminv1.Relay, wide bool) error {
 		if r.GetConfirmTime() != nil {
 			confirmed = clock(r.GetConfirmTime())
 		}
-		table.add(joinWords(ways), joinWords(r.GetSubnets()), orNone(joinWords(nodes)), last,
-			orNone(joinWords(r.GetMissedBy())), problem, orNone(joinWords(r.GetProven())), confirmed)
+		table.add(joinList(ways), joinList(r.GetSubnets()), orNone(joinList(nodes)), last,
+			orNone(joinList(r.GetMissedBy())), problem, orNone(joinList(r.GetProven())), confirmed)
 	}
 	return table.print(t.out, wide)
 }

@@ -16,7 +16,7 @@ import (
 func (t *tool) markTexts(c *cobra.Command, r *adminv1.Reservation) {
 	mark := func(values []string, of func(*adminv1.Lease) string) {
 		for i, v := range values {
-			marked := config.RelayValueWords(v)
+			marked := config.FormatRelayValue(v)
 			if marked == v || strings.HasPrefix(v, "text:") {
 				continue
 			}

@@ -201,9 +201,9 @@ func (t *tool) reservationTable(rs []*adminv1.Reservation, wide bool) error {
 		for _, o := range slices.Concat(r.GetOptions(), r.GetOptions6()) {
 			options = append(options, nameOr(o.GetName(), fmt.Sprint(o.GetCode()))+"="+o.GetValue())
 		}
-		table.add(orNone(reservedWords(r)), strings.Join(identifiersOf(r), ", "), orNone(r.GetHostname()),
-			r.GetSubnet(), orNone(r.GetName()), orNone(r.GetNote()), orNone(joinWords(labels.Values(r))),
-			orNone(joinWords(options)), orNone(r.GetSource()))
+		table.add(orNone(describeReserved(r)), strings.Join(identifiersOf(r), ", "), orNone(r.GetHostname()),
+			r.GetSubnet(), orNone(r.GetName()), orNone(r.GetNote()), orNone(joinList(labels.Values(r))),
+			orNone(joinList(options)), orNone(r.GetSource()))
 	}
 	return t.list(&table, wide, "no reservations")
 }
@@ -211,18 +211,18 @@ func (t *tool) reservationTable(rs []*adminv1.Reservation, wide bool) error {
 // reservationName describes a reservation in a message.
 func reservationName(r *adminv1.Reservation) string {
 	client := strings.Join(identifiersOf(r), ", ")
-	if reservedWords(r) == "" && r.GetSubnet() == "" { // a refused row of a table
+	if describeReserved(r) == "" && r.GetSubnet() == "" { // a refused row of a table
 		return orNone(client)
-	} else if reservedWords(r) == "" {
+	} else if describeReserved(r) == "" {
 		return client + " in " + r.GetSubnet()
 	} else if client == "" {
-		return reservedWords(r)
+		return describeReserved(r)
 	}
-	return reservedWords(r) + " for " + client
+	return describeReserved(r) + " for " + client
 }
 
-// reservedWords returns the reserved address, prefix or both; empty if there is neither.
-func reservedWords(r *adminv1.Reservation) string {
+// describeReserved returns the reserved address, prefix or both; empty if there is neither.
+func describeReserved(r *adminv1.Reservation) string {
 	return strings.Trim(r.GetAddress()+", "+r.GetPrefix(), ", ")
 }
 
@@ -313,7 +313,7 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, old oldDevice, r *admin
 		return err
 	}
 	t.warn(resp.GetWarnings())
-	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
+	words := e.describeRevision(c, resp.GetReservation(), resp.GetRevision())
 	if e.comment != "" && resp.GetRevision() != 0 { // A comment creates a revision for a record, too.
 		words = fmt.Sprintf(", revision %d", resp.GetRevision())
 	}
@@ -322,16 +322,16 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, old oldDevice, r *admin
 	} else if t.dryRun && resp.GetReservation().GetNumber() != 0 {
 		words += "\nThe reservation is stored outside the configuration file, because nothing requires the file."
 	}
-	words += freedWords(resp.GetFreed(), !t.dryRun)
+	words += describeFreed(resp.GetFreed(), !t.dryRun)
 	return t.report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), words)
 }
 
 // nextAddress is the value of --address that lets the cluster choose the address.
 const nextAddress = "next"
 
-// revisionWords returns ", revision N" if r is in the configuration file or the user expected a revision, and
-// "" otherwise.
-func (e *edit) revisionWords(c *cobra.Command, r *adminv1.Reservation, revision uint64) string {
+// describeRevision returns ", revision N" if r is in the configuration file or the user expected a revision,
+// and "" otherwise.
+func (e *edit) describeRevision(c *cobra.Command, r *adminv1.Reservation, revision uint64) string {
 	if revision == 0 || r.GetNumber() != 0 && e.revision(c) == nil {
 		return ""
 	}
@@ -410,7 +410,7 @@ func (t *tool) updateReservation(c *cobra.Command, e *edit, old oldDevice,
 		return err
 	}
 	t.warn(resp.GetWarnings())
-	r, freed := resp.GetReservation(), freedWords(resp.GetFreed(), !t.dryRun)
+	r, freed := resp.GetReservation(), describeFreed(resp.GetFreed(), !t.dryRun)
 	if len(req.GetUpdateMask().GetPaths()) == 0 {
 		return t.report(resp, "%s", strings.TrimSpace(freed))
 	}
@@ -419,7 +419,7 @@ func (t *tool) updateReservation(c *cobra.Command, e *edit, old oldDevice,
 		t.warn([]string{rarpWarning})
 	}
 	t.remindOfFile(r)
-	words := e.revisionWords(c, r, resp.GetRevision())
+	words := e.describeRevision(c, r, resp.GetRevision())
 	if twin := resp.GetOtherFamily(); twin != nil && c.Flags().Changed("hardware") {
 		words += "\nreservation " + reservationName(twin) + " updated"
 		if r.GetNumber() != 0 {
@@ -474,7 +474,7 @@ only if the address is in a pool that the client may use.
 			}
 			t.remindOfFile(resp.GetReservation())
 			return t.report(resp, "reservation %s deleted%s", reservationName(resp.GetReservation()),
-				e.revisionWords(c, resp.GetReservation(), resp.GetRevision()))
+				e.describeRevision(c, resp.GetReservation(), resp.GetRevision()))
 		},
 	}
 	c.Flags().StringVar(&subnet, "subnet", "",

@@ -27,6 +27,8 @@ import (
 	"port67/internal/feature"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
+	"port67/server/admin/members"
 	"port67/storage"
 	"port67/test/bulk"
 	"port67/test/doctest"
@@ -151,7 +153,7 @@ func serve(socket string, cluster *admintest.Cluster) (stop func(), err error) {
 	cluster.Encode = logcodec.Encode
 	server, err := admin.NewServer(admin.Options{
 		Cluster: cluster, Socket: socket, Explainer: cluster.Explainer(), Recaller: cluster.Explainer(),
-		Foreign: func() []admin.ForeignServer {
+		Foreign: func() []alarms.ForeignServer {
 			if _, err := os.Stat(filepath.Join(filepath.Dir(socket), "foreign.txt")); err != nil {
 				return nil // Only the script about them has other servers, because they are a critical problem.
 			}
@@ -159,8 +161,8 @@ func serve(socket string, cluster *admintest.Cluster) (stop func(), err error) {
 		},
 		CheckZone:    admintest.CheckZone,
 		TestReceiver: admintest.TestReceiver, LastMessages: cluster.LastMessages,
-		Traffic: func() []admin.Traffic {
-			return []admin.Traffic{{Type: "discover", Outcome: "offered", Messages: 7}, {Type: "request", Outcome: "renewed"}}
+		Traffic: func() []members.Traffic {
+			return []members.Traffic{{Type: "discover", Outcome: "offered", Messages: 7}, {Type: "request", Outcome: "renewed"}}
 		},
 	})
 	if err != nil {
@@ -195,9 +197,9 @@ func fail(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 // foreignServers returns the other DHCP servers that the scripts' node has detected.
-func foreignServers() []admin.ForeignServer {
+func foreignServers() []alarms.ForeignServer {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	return []admin.ForeignServer{
+	return []alarms.ForeignServer{
 		{
 			Addr: netip.MustParseAddr("10.67.0.9"), Source: netip.MustParseAddr("10.67.0.9"), Interface: "eth0",
 			Hardware: "\x02\x67\x00\x00\x00\x99", LastReply: "OFFER", Offered: netip.MustParseAddr("192.168.1.100"),

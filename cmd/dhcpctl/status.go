@@ -65,7 +65,7 @@ func (t *tool) printStatus(c *cobra.Command, st *adminv1.GetStatusResponse, wide
 		addLosses(&p, st)
 	}
 	if d := st.GetDevices(); d != nil {
-		p.add("devices", t.deviceWords(c, d))
+		p.add("devices", t.describeDevices(c, d))
 	}
 	if err := p.print(t.out); err != nil {
 		return err
@@ -94,9 +94,9 @@ func addAddressLoss(p *pairs, st *adminv1.GetStatusResponse) {
 	}
 }
 
-// deviceWords returns the numbers of dhcpctl device list. The status only counts leases, of which a device
-// may have several, so they appear only if the list is not available.
-func (t *tool) deviceWords(c *cobra.Command, d *adminv1.DeviceCounts) string {
+// describeDevices returns the numbers of dhcpctl device list. The status only counts leases, of which a
+// device may have several, so they appear only if the list is not available.
+func (t *tool) describeDevices(c *cobra.Command, d *adminv1.DeviceCounts) string {
 	list, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient, adminv1.DeviceServiceClient.ListDevices,
 		&adminv1.ListDevicesRequest{PageSize: 1})
 	if err != nil {

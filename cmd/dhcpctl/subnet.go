@@ -111,7 +111,7 @@ func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
 				continue
 			}
 			u := p.GetUsage()
-			table.add("  "+poolWords(p), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
+			table.add("  "+describePool(p), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
 				u.GetReleased(), percent(u), forecast(p.GetForecast()), observed(p.GetForecast()), u.GetBound(), none,
 				none, none, orNone(s.GetSharedNetwork()), orNone(p.GetName()))
 		}
@@ -155,8 +155,8 @@ func named[T interface{ GetName() string }](list []T) bool {
 	return slices.ContainsFunc(list, func(one T) bool { return one.GetName() != "" })
 }
 
-// poolWords describes a pool by its range and, for a prefix pool, the length of the delegated prefixes.
-func poolWords(p *adminv1.Pool) string {
+// describePool describes a pool by its range and, for a prefix pool, the length of the delegated prefixes.
+func describePool(p *adminv1.Pool) string {
 	if p.GetLength() == 0 {
 		return p.GetRange()
 	}
@@ -262,7 +262,7 @@ func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 	p.add("name", s.GetName())
 	p.add("note", s.GetNote())
 	p.add("shared network", s.GetSharedNetwork())
-	p.add("relays", joinWords(s.GetRelays()))
+	p.add("relays", joinList(s.GetRelays()))
 	if a := s.GetServiceAddress(); a != "" {
 		p.add("service address", a+", at "+cmp.Or(s.GetServiceAddressNode(), "no node of the cluster"))
 	}
@@ -273,7 +273,7 @@ func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 		p.add("forecast", forecast(f)+", based on the last "+observed(f))
 	}
 	p.add("open", period(s.GetFrom(), s.GetUntil()))
-	p.add("excluded", joinWords(s.GetExclude()))
+	p.add("excluded", joinList(s.GetExclude()))
 	p.add("reservations", fmt.Sprint(s.GetReservationCount()))
 	p.add("allocation", s.GetAllocation())
 	p.add("early reuse", yesNo(s.GetEarlyReuse()))
@@ -301,8 +301,8 @@ func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 	if !six {
 		p.add("reply size", fmt.Sprintf("%d to %d octets", set.GetMinReplySize(), set.GetMaxReplySize()))
 	}
-	p.add("always sent", joinWords(set.GetAlwaysSend()))
-	p.add("never sent", joinWords(set.GetNeverSend()))
+	p.add("always sent", joinList(set.GetAlwaysSend()))
+	p.add("never sent", joinList(set.GetNeverSend()))
 	for _, o := range set.GetOptions() {
 		p.add(nameOr(o.GetName(), fmt.Sprintf("option %d", o.GetCode())), o.GetValue())
 	}
@@ -315,8 +315,8 @@ func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 	}}
 	for _, pool := range s.GetPools() {
 		u := pool.GetUsage()
-		table.add(poolWords(pool), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
-			percent(u), orNone(joinWords(pool.GetClasses())), orNone(period(pool.GetFrom(), pool.GetUntil())),
+		table.add(describePool(pool), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
+			percent(u), orNone(joinList(pool.GetClasses())), orNone(period(pool.GetFrom(), pool.GetUntil())),
 			orNone(pool.GetName()))
 	}
 	return table.print(t.out, named(s.GetPools()))
@@ -364,7 +364,7 @@ func switches(p *pairs, set *adminv1.EffectiveSettings) {
 		words = "addresses from pools, for " + spanOrInfinite(b.GetLease())
 	}
 	p.add("BOOTP", words)
-	p.add("BOOTP files", joinWords(b.GetFiles()))
+	p.add("BOOTP files", joinList(b.GetFiles()))
 	p.add("BOOTP strict-files", yesNo(b.GetStrictFiles()))
 	p.add("BOOTP always-options", yesNo(b.GetAlwaysOptions()))
 	p.add("BOOTP short-requests", yesNo(b.GetShortRequests()))

@@ -93,7 +93,7 @@ the result. The help of the parent command lists the cases that need --accept.`
 		}
 		j.config = args[0]
 		j.beside = args[1:]
-		j.run.Files = joinWords(slices.Concat(args, j.hosts))
+		j.run.Files = joinList(slices.Concat(args, j.hosts))
 		return t.runSync(c, j)
 	}
 	f := c.Flags()

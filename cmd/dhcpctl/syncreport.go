@@ -45,11 +45,11 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 		return err
 	}
 	t.printFirst(humanize.Each(r.blocked, func(host *adminv1.Reservation) string {
-		return "warning: " + blockWords(host)
+		return "warning: " + describeBlock(host)
 	}))
 	if len(r.behind) > 0 {
 		fmt.Fprintf(t.err, "warning: %s has not confirmed the revision within %v: see dhcpctl cluster status\n",
-			joinWords(r.behind), syncServedWait)
+			joinList(r.behind), syncServedWait)
 	}
 	if refused {
 		return &doneError{exitRefused}

@@ -77,7 +77,7 @@ func (t *tool) userList() *cobra.Command {
 					if a.GetDisabled() {
 						status = "disabled"
 					}
-					table.add(a.GetName(), roleWord(a.GetRole()), nameOr(joinWords(a.GetSubnets()), "all"), password, status)
+					table.add(a.GetName(), roleWord(a.GetRole()), nameOr(joinList(a.GetSubnets()), "all"), password, status)
 				}
 				return table.print(t.out, wide)
 			})

@@ -25,6 +25,7 @@ import (
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/server/diag/coverage"
 	"port67/server/metrics"
 	"port67/storage"
@@ -155,7 +156,7 @@ func (v *views) agree() {
 		if name != nil && a.Severity != "muted" && !strings.Contains(scraped.Body.String(), `details{interface="`+name[1]+`"`) {
 			v.t.Errorf("the metrics lack the interface %s of %s:\n%s", name[1], a.Kind, scraped.Body)
 		}
-		told := v.node.Teller().Alarm(a.Subject)
+		told := v.node.EventSource().Alarm(a.Subject)
 		if severityWord(told) != a.Severity || told.GetKind() != a.Kind {
 			v.t.Errorf("receivers get %v, want %+v", told, a)
 		}
@@ -247,7 +248,7 @@ func TestViews_EvidenceIsADetail(t *testing.T) {
 func TestViews_OfAnUnknownKind(t *testing.T) {
 	for _, severity := range []adminv1.AlarmSeverity{adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE, warning, critical} {
 		c := newTroubled(t)
-		reported(admin.NodeReport{Alarms: map[string]string{"fan": "it stands"}, Details: []*adminv1.Alarm{{
+		reported(alarms.NodeReport{Alarms: map[string]string{"fan": "it stands"}, Details: []*adminv1.Alarm{{
 			Subject: "fan", Text: "it stands", Kind: "fan_failed", Title: "A fan has failed", Severity: severity, Area: "hardware",
 		}}})(c)
 		v := c.views()
@@ -313,7 +314,7 @@ func TestClearDeclined_Force(t *testing.T) {
 // A bug in a source of alarms stops neither the node nor the list, and the list is not green.
 func TestViews_OfAPanic(t *testing.T) {
 	c := newTroubled(t)
-	c.options.Foreign = func() []admin.ForeignServer { panic("a bug") }
+	c.options.Foreign = func() []alarms.ForeignServer { panic("a bug") }
 	v := c.views()
 	v.node.NodeReport()
 	if out, code := v.run("check", "cluster"); code != int(levelWarning) || !strings.Contains(out, "report this bug") {

@@ -199,7 +199,7 @@ func parseZoneKey(src, name string) (algorithm string, secret []byte, err error)
 	}
 	if len(others) > 0 {
 		return "", nil, fmt.Errorf("no key %s in the file, which has %s: use the name by which the DNS server "+
-			"knows the key", name, joinWords(others))
+			"knows the key", name, joinList(others))
 	}
 	return "", nil, fmt.Errorf("no key in the file: create one with tsig-keygen %s > %s.key", name, name)
 }

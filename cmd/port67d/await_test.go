@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"path/filepath"
 	"testing"
+
+	"port67/cmd/port67d/node"
 )
 
 // messageHandler is a log handler that sends each message to a channel.
@@ -21,7 +23,7 @@ func (t messageHandler) Handle(_ context.Context, r slog.Record) error {
 
 // A container starts before the operator has decided whether its node creates a cluster or joins one.
 func TestAwait_GoesOnAfterInit(t *testing.T) {
-	s := nodeSettings{
+	s := node.Settings{
 		Name: "n1", Data: filepath.Join(t.TempDir(), "data"), PeerListen: netip.MustParseAddrPort("127.0.0.1:6701"),
 		PeerAdvertise: "127.0.0.1:6701",
 	}

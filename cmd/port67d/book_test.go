@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/cmd/port67d/node"
 	"port67/test/doctest"
 )
 
@@ -69,7 +70,7 @@ func TestSettingKeys(t *testing.T) {
 			if k.path == "admin.group" || v == "" { // The available groups depend on the host.
 				continue
 			}
-			if err := k.take(new(nodeSettings), rawValue{values: k.split(v), list: k.list}); err != nil {
+			if err := k.take(new(node.Settings), rawValue{values: k.split(v), list: k.list}); err != nil {
 				t.Errorf("%s: %s: %v", k.path, v, err)
 			}
 		}

@@ -195,7 +195,7 @@ var errOneAddress = usage(errors.New("one ADDRESS is required: the peer address 
 const joinMax = 30 * time.Second
 
 // join prepares the node s to become a member. After a signal or a timeout, the data folder is unchanged.
-func join(ctx context.Context, s nodeSettings, addr, token string) error {
+func join(ctx context.Context, s node.Settings, addr, token string) error {
 	caught, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	limited, cancel := context.WithTimeout(caught, joinMax)
@@ -329,7 +329,7 @@ does not hold.`,
 }
 
 // checkStart returns the reasons why the node s would not start on this host, and prints warnings.
-func checkStart(out io.Writer, s nodeSettings) error {
+func checkStart(out io.Writer, s node.Settings) error {
 	unusable := node.CheckSiteCertificate(&s)
 	warnings, taken := checkPorts(&s)
 	for _, w := range warnings {
@@ -343,7 +343,7 @@ func checkStart(out io.Writer, s nodeSettings) error {
 }
 
 // servedHere returns the interfaces of this host on which s serves clients.
-func servedHere(s nodeSettings) []net.Interface {
+func servedHere(s node.Settings) []net.Interface {
 	all, _ := net.Interfaces() // After an error, there are no warnings about interfaces.
 	return slices.DeleteFunc(all, func(i net.Interface) bool {
 		if len(s.Interfaces) > 0 {
@@ -373,7 +373,7 @@ func prefixesOf(i net.Interface) (out []netip.Prefix) {
 }
 
 // checkHost checks that this host has the interfaces, the peer address and the group of s.
-func checkHost(s nodeSettings) error {
+func checkHost(s node.Settings) error {
 	var wrong []error
 	for _, name := range s.Interfaces {
 		if _, err := net.InterfaceByName(name); err != nil {
@@ -412,7 +412,7 @@ func commandLine(cmd *cobra.Command, verb string) string {
 }
 
 // socketFlag returns the flag that dhcpctl needs to find the node's socket, or "" for the default socket.
-func socketFlag(s nodeSettings) string {
+func socketFlag(s node.Settings) string {
 	if s.AdminSocket == defaultSocket {
 		return ""
 	}

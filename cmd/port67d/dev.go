@@ -57,7 +57,7 @@ find a server that starts later, or one that ignores this machine.`,
 			return fmt.Errorf("%w\nnothing was served; to use a simulated site, run port67d dev without --interface",
 				err)
 		}
-		return serveSample(cmd, nodeSettings{Interfaces: []string{*name}}, link.sampleConfig(),
+		return serveSample(cmd, node.Settings{Interfaces: []string{*name}}, link.sampleConfig(),
 			fmt.Sprintf("%v on %s", link.Prefix, *name))
 	}
 	return cmd
@@ -65,7 +65,7 @@ find a server that starts later, or one that ignores this machine.`,
 
 // serveSample runs a temporary node with the configuration text sample. s only selects the link, and served
 // describes that link to the user.
-func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err error) {
+func serveSample(cmd *cobra.Command, s node.Settings, sample, served string) (err error) {
 	dir, err := os.MkdirTemp("", "port67-dev-")
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err
 }
 
 // makeTemporary completes the settings of a node that listens on loopback, and has its files in dir.
-func makeTemporary(s *nodeSettings, name, dir string) error {
+func makeTemporary(s *node.Settings, name, dir string) error {
 	peer, err := freePort()
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func makeTemporary(s *nodeSettings, name, dir string) error {
 }
 
 // createSample writes the configuration text sample to dir, and creates a cluster with it on the node s.
-func createSample(s nodeSettings, dir, sample string) error {
+func createSample(s node.Settings, dir, sample string) error {
 	file := filepath.Join(dir, "dhcp.yaml")
 	if err := os.WriteFile(file, []byte(sample), 0o600); err != nil {
 		return err

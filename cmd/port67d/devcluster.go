@@ -80,7 +80,7 @@ func serveSite(cmd *cobra.Command, nodes int) (err error) {
 		return err
 	}
 	defer log.Close()
-	slog.SetDefault(slog.New(newHandler(nodeSettings{}, log)))
+	slog.SetDefault(slog.New(newHandler(node.Settings{}, log)))
 	if c.site, err = demo.NewSite(nodes); err != nil {
 		return err
 	}

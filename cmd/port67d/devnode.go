@@ -20,7 +20,7 @@ import (
 // devNode is a node of the simulated site. It is built like any other node, but runs in the process of port67d
 // dev.
 type devNode struct {
-	settings nodeSettings
+	settings node.Settings
 	log      *slog.Logger
 	site     *demo.Site
 	index    int                // in site

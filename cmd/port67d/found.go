@@ -23,7 +23,7 @@ import (
 
 // createCluster creates a new single-node cluster for the node that s describes. conf is the first
 // configuration, and old is the restored state to continue from. Both may be nil.
-func createCluster(s nodeSettings, source string, conf *config.Config, old *storage.State) (cluster.FoundResult, error) {
+func createCluster(s node.Settings, source string, conf *config.Config, old *storage.State) (cluster.FoundResult, error) {
 	var first *cluster.FirstConfig
 	if conf != nil {
 		first = &cluster.FirstConfig{Config: conf, Source: source, Author: authorOfInit()}
@@ -53,7 +53,7 @@ const (
 
 // startLine returns the command that starts the node. It uses systemd if the unit is installed and the node
 // needs neither flags nor another data folder, because the unit supports neither.
-func startLine(s nodeSettings, run string, units ...string) string {
+func startLine(s node.Settings, run string, units ...string) string {
 	plain := strings.TrimSuffix(run, " --node "+defaultNodeFile) == "port67d run"
 	for _, unit := range units {
 		if _, err := os.Stat(unit); err == nil && plain && s.Data == defaultData {
@@ -65,7 +65,7 @@ func startLine(s nodeSettings, run string, units ...string) string {
 
 // nextStart returns the command that starts a newly created node. In a container whose first process is
 // port67d with --wait, the node starts by itself, so nextStart waits for it and returns a comment.
-func nextStart(s nodeSettings, run, firstProcess string) string {
+func nextStart(s node.Settings, run, firstProcess string) string {
 	line, _ := os.ReadFile(firstProcess) // Without /proc, this is not a port67d container.
 	args := strings.Split(string(line), "\x00")
 	if filepath.Base(args[0]) == "port67d" && slices.Contains(args, "--wait") {
@@ -90,7 +90,7 @@ func awaitSocket(name string, most time.Duration) {
 }
 
 // printCreated prints what init has created, and the next steps.
-func printCreated(cmd *cobra.Command, s nodeSettings, f cluster.FoundResult, configured bool) error {
+func printCreated(cmd *cobra.Command, s node.Settings, f cluster.FoundResult, configured bool) error {
 	ctl := "dhcpctl" + socketFlag(s)
 	second := ctl + " subnet list"
 	if !configured {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"port67/cmd/port67d/node"
 )
 
 // The systemd unit is suggested only if it is installed and the node needs neither flags nor another data
@@ -19,7 +21,7 @@ func TestStartLine(t *testing.T) {
 		{defaultData, "port67d run", filepath.Join(t.TempDir(), "absent"), "port67d run"},
 		{defaultData, "port67d run --node n.yaml", unit, "port67d run --node n.yaml"},
 	} {
-		if got := startLine(nodeSettings{Data: c.data}, c.run, c.unit); got != c.want {
+		if got := startLine(node.Settings{Data: c.data}, c.run, c.unit); got != c.want {
 			t.Errorf("%s with %s: %s, want %s", c.run, c.data, got, c.want)
 		}
 	}
@@ -36,7 +38,7 @@ func TestNextStart(t *testing.T) {
 		socket := filepath.Join(t.TempDir(), "admin.sock")
 		starts := time.AfterFunc(100*time.Millisecond, func() { _, _ = net.Listen("unix", socket) })
 		defer starts.Stop()
-		s := nodeSettings{Data: "/srv/port67", AdminSocket: socket}
+		s := node.Settings{Data: "/srv/port67", AdminSocket: socket}
 		got := nextStart(s, "port67d run", first)
 		if _, err := os.Stat(socket); err != nil && got != "port67d run" {
 			t.Errorf("first process %q: it did not wait for the node: %v", line, err)

@@ -17,7 +17,7 @@ import (
 
 // startLog puts a queue in front of the command's standard error, and returns a logger that writes to the
 // queue. So do the libraries of the process from then on. execute flushes the queue.
-func startLog(cmd *cobra.Command, s nodeSettings) (*slog.Logger, *node.LogQueue) {
+func startLog(cmd *cobra.Command, s node.Settings) (*slog.Logger, *node.LogQueue) {
 	out := cmd.ErrOrStderr()
 	queue := node.NewLogQueue(out, newHandler(s, out))
 	cmd.Root().SetErr(queue)
@@ -30,7 +30,7 @@ func startLog(cmd *cobra.Command, s nodeSettings) (*slog.Logger, *node.LogQueue)
 	return log, queue
 }
 
-func newHandler(s nodeSettings, w io.Writer) slog.Handler {
+func newHandler(s node.Settings, w io.Writer) slog.Handler {
 	options := &slog.HandlerOptions{Level: s.LogLevel}
 	if s.LogJSON {
 		return slog.NewJSONHandler(w, options)

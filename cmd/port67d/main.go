@@ -111,13 +111,13 @@ func noArguments(_ *cobra.Command, args []string) error {
 
 // nodeFlags adds --node and a flag for every key of the node file. It returns a function that loads the
 // settings.
-func nodeFlags(cmd *cobra.Command) func() (nodeSettings, error) {
+func nodeFlags(cmd *cobra.Command) func() (node.Settings, error) {
 	file := cmd.Flags().String("node", defaultNodeFile, "node file with the settings of this node; flags "+
 		"override it")
 	for _, k := range settingKeys() {
 		cmd.Flags().String(strings.TrimPrefix(k.flag(), "--"), "", k.help())
 	}
-	return func() (nodeSettings, error) {
+	return func() (node.Settings, error) {
 		src := settingsSource{
 			file: *file, must: cmd.Flags().Changed("node"), environ: os.Environ(), flags: map[string]string{},
 		}

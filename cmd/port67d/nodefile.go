@@ -19,9 +19,6 @@ import (
 // defaultNodeFile is the path of the node file if --node is not given.
 const defaultNodeFile = "/etc/port67/node.yaml"
 
-// nodeSettings is the result of reading the node file, the environment and the flags.
-type nodeSettings = node.Settings
-
 // settingProblem is one error in the settings: its origin, its key, and a text with the problem and the
 // remedy.
 type settingProblem struct {
@@ -67,7 +64,7 @@ type settingsSource struct {
 
 // load reads the settings, and validates them individually and together. The error is either settingProblems
 // or an error from reading the file. load does not check the host's interfaces and addresses.
-func (src settingsSource) load() (nodeSettings, error) {
+func (src settingsSource) load() (node.Settings, error) {
 	words := map[string]rawValue{}
 	s := defaultSettings()
 	var problems settingProblems
@@ -75,10 +72,10 @@ func (src settingsSource) load() (nodeSettings, error) {
 	case errors.Is(err, fs.ErrNotExist) && !src.must:
 		src.file += " (file not found)"
 	case errors.Is(err, fs.ErrNotExist):
-		return nodeSettings{}, fmt.Errorf("%s: no such file: create it, or specify another "+
+		return node.Settings{}, fmt.Errorf("%s: no such file: create it, or specify another "+
 			"file with --node", src.file)
 	case err != nil:
-		return nodeSettings{}, fmt.Errorf("node file: %w", err)
+		return node.Settings{}, fmt.Errorf("node file: %w", err)
 	default:
 		s.File, problems = src.file, readNodeFile(src.file, octets, words)
 		if _, at, _ := configfile.DecodeYAML(octets); at != nil { // readNodeFile has reported any error.
@@ -113,7 +110,7 @@ func (src settingsSource) load() (nodeSettings, error) {
 		problems = checkTogether(&s, src.file, words)
 	}
 	if len(problems) > 0 {
-		return nodeSettings{}, problems
+		return node.Settings{}, problems
 	}
 	return s, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"port67/cmd/port67d/node"
 	"port67/server/admin/sso"
 )
 
@@ -61,7 +62,7 @@ func TestSettings_File(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := nodeSettings{
+	want := node.Settings{
 		File: file, Name: "n1", Data: "/var/lib/port67", Interfaces: []string{"eth0", "eth1"},
 		PeerListen: netip.MustParseAddrPort("10.67.0.2:6701"), PeerAdvertise: "n1.example.org:6701",
 		AdminListen: "10.67.0.2:6702", AdminSocket: "/run/port67/admin.sock", AdminGroup: "root", MetricsListen: "127.0.0.1:6703",

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"port67/cmd/port67d/node"
 )
 
 // pathUse is a file or folder that a node uses.
@@ -18,7 +20,7 @@ type pathUse struct {
 }
 
 // pathsOf returns the paths of s. The path of a key that is not set is empty.
-func pathsOf(s *nodeSettings) []pathUse {
+func pathsOf(s *node.Settings) []pathUse {
 	readyFolder, _ := filepath.Split(s.ReadyFile)
 	return []pathUse{
 		{key: "node file", path: s.File, access: unix.R_OK, needed: true},
@@ -35,7 +37,7 @@ func pathsOf(s *nodeSettings) []pathUse {
 
 // checkPaths returns an error if the node cannot use a path without which it does not start, and warnings for
 // other paths. It tests nothing if the user of the node is unknown, as on the machine of an author.
-func checkPaths(s *nodeSettings) (warnings []string, err error) {
+func checkPaths(s *node.Settings) (warnings []string, err error) {
 	try, certain := pathUse.tryAsSelf, true
 	switch u := installedUnit(s); {
 	case startedByNode():

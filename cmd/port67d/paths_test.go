@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"port67/cmd/port67d/node"
 )
 
 // The lab runs every key under the systemd unit, and port67d check tests every path.
@@ -24,7 +26,7 @@ func TestSettingKeys_AreTriedUnderTheUnit(t *testing.T) {
 		if _, ok := tried[k.path]; !ok {
 			t.Errorf("%s lacks %s: add the key, and test its effect in TestUnit_EveryKey", file, k.path)
 		}
-		checked := slices.ContainsFunc(pathsOf(new(nodeSettings)), func(p pathUse) bool { return p.key == k.path })
+		checked := slices.ContainsFunc(pathsOf(new(node.Settings)), func(p pathUse) bool { return p.key == k.path })
 		if filepath.IsAbs(k.example) && !checked {
 			t.Errorf("port67d check does not test the path in %s: add it to nodeSettings.paths", k.path)
 		}
@@ -53,8 +55,8 @@ func TestServiceUnit_Sandbox(t *testing.T) {
 // A unit with changes whose effect is unknown causes no errors.
 func TestServiceUnit_Runs(t *testing.T) {
 	packaged := serviceUnit{"ExecStart": "{ argv[]=/usr/bin/port67d run ; }"}
-	s := &nodeSettings{Data: defaultData}
-	if !packaged.runs(s) || packaged.runs(&nodeSettings{Data: "/srv/dhcp"}) {
+	s := &node.Settings{Data: defaultData}
+	if !packaged.runs(s) || packaged.runs(&node.Settings{Data: "/srv/dhcp"}) {
 		t.Error("want that a disabled unit runs only a node with the default data folder")
 	}
 	for name, value := range map[string]string{

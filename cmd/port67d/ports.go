@@ -11,13 +11,14 @@ import (
 	"strings"
 	"syscall"
 
+	"port67/cmd/port67d/node"
 	"port67/server/listen/portowner"
 	"port67/storage/config"
 )
 
 // checkPorts returns an error if another program has a port without which the node does not start, and
 // warnings for the ports of optional parts.
-func checkPorts(s *nodeSettings) (warnings []string, err error) {
+func checkPorts(s *node.Settings) (warnings []string, err error) {
 	// A running node has the same ports. So an unknown process counts only if this one can recognise that node.
 	restart := startedByNode()
 	taken := func(key, port string, holders []portowner.Holder) string {

@@ -101,7 +101,7 @@ func wayBack(n *node.Node) []string {
 // rebuildCommands returns shell commands that restore from the data folder. They use the folder because a
 // node without a quorum does not apply the end of its log, and applies none of it after a restart. The
 // commands delete nothing. If they are run twice, mkdir and init fail, and the new cluster is not affected.
-func rebuildCommands(s *nodeSettings, p *process, v localData) []string {
+func rebuildCommands(s *node.Settings, p *process, v localData) []string {
 	lines := []string{fmt.Sprintf("# The log of %s ends in term %d with entry %d.", s.Name, v.term, v.index)}
 	switch {
 	case v.trouble != "":
@@ -137,7 +137,7 @@ func rebuildCommands(s *nodeSettings, p *process, v localData) []string {
 
 // readFolder returns the state in the data folder dir of a stopped node, and a description of its origin. It
 // warns if a part of the log cannot be read.
-func readFolder(s *nodeSettings, dir string, warnings io.Writer) (*storage.State, string, error) {
+func readFolder(s *node.Settings, dir string, warnings io.Writer) (*storage.State, string, error) {
 	source, err := os.Stat(dir)
 	if err != nil {
 		return nil, "", err

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"port67/cmd/port67d/node"
 )
 
 func TestRebuildCommands(t *testing.T) {
@@ -53,7 +55,7 @@ func TestRebuildCommands(t *testing.T) {
 				kill + move + "port67d init" + from + "port67d run",
 		},
 	} {
-		got := strings.Join(rebuildCommands(&nodeSettings{Name: "n1", Data: defaultData}, &c.p, c.v), "\n")
+		got := strings.Join(rebuildCommands(&node.Settings{Name: "n1", Data: defaultData}, &c.p, c.v), "\n")
 		if got != c.want {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, c.want)
 		}
@@ -62,7 +64,7 @@ func TestRebuildCommands(t *testing.T) {
 
 func TestReadFolder_RefusesTheFolderOfTheNewNode(t *testing.T) {
 	dir := t.TempDir()
-	_, _, err := readFolder(&nodeSettings{Data: dir}, dir+"/", io.Discard)
+	_, _, err := readFolder(&node.Settings{Data: dir}, dir+"/", io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "move its content") {
 		t.Errorf("%v, want the advice to move the content", err)
 	}
@@ -77,7 +79,7 @@ func TestReadFolder_RemediesFitARestore(t *testing.T) {
 		t.TempDir(): "specify the folder that contains the file node-id",
 		emptyFormat: "recreate the missing file",
 	} {
-		_, _, err := readFolder(&nodeSettings{Data: t.TempDir()}, dir, io.Discard)
+		_, _, err := readFolder(&node.Settings{Data: t.TempDir()}, dir, io.Discard)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}

@@ -5,14 +5,15 @@ import (
 	"time"
 
 	"port67/cluster"
+	"port67/cmd/port67d/node"
 )
 
 // roundTripMax is the largest value of peer.round-trip. A node counts as out of touch after 3 s.
 const roundTripMax = 300 * time.Millisecond
 
 // roomKeys returns the keys that say where a node is. one and onOff build parsers for single values.
-func roomKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, rawValue) error,
-	onOff func(func(*nodeSettings) *bool) func(*nodeSettings, rawValue) error,
+func roomKeys(one func(func(*node.Settings, string) error) func(*node.Settings, rawValue) error,
+	onOff func(func(*node.Settings) *bool) func(*node.Settings, rawValue) error,
 ) []settingKey {
 	return []settingKey{
 		{
@@ -21,7 +22,7 @@ func roomKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, ra
 		},
 		{
 			path: "witness", text: "vote and store the leases, but serve no clients", value: switchValue,
-			example: "off", preset: "off", take: onOff(func(s *nodeSettings) *bool { return &s.Witness }),
+			example: "off", preset: "off", take: onOff(func(s *node.Settings) *bool { return &s.Witness }),
 		},
 		{
 			path: "peer.round-trip", text: "longest round trip between two nodes, which lengthens the timeouts",
@@ -31,7 +32,7 @@ func roomKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, ra
 	}
 }
 
-func takeRoom(s *nodeSettings, v string) error {
+func takeRoom(s *node.Settings, v string) error {
 	if !cluster.ValidName(v) {
 		return fmt.Errorf("%q: a room must consist of 1 to 63 letters, digits, hyphens and dots, as in east", v)
 	}
@@ -39,7 +40,7 @@ func takeRoom(s *nodeSettings, v string) error {
 	return nil
 }
 
-func takeRoundTrip(s *nodeSettings, v string) (err error) {
+func takeRoundTrip(s *node.Settings, v string) (err error) {
 	if s.RoundTrip, err = time.ParseDuration(v); err != nil || s.RoundTrip < 0 || s.RoundTrip > roundTripMax {
 		return fmt.Errorf("%q: must be a duration of at most %v, as in 80ms; ping shows it", v, roundTripMax)
 	}

@@ -23,7 +23,7 @@ const heapUnused = 40 << 20
 const ballastFrom = 400 << 20
 
 // serve runs the node that s describes on this machine, until it stops. log writes to queue.
-func serve(ctx context.Context, s nodeSettings, log *slog.Logger, queue *node.LogQueue) error {
+func serve(ctx context.Context, s node.Settings, log *slog.Logger, queue *node.LogQueue) error {
 	signals := stopSignals()
 	defer signal.Stop(signals)
 	watching, stop := context.WithCancel(ctx)

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"port67/cluster"
+	"port67/cmd/port67d/node"
 	"port67/server/diag/lastseen"
 	"port67/storage/config"
 )
@@ -29,7 +30,7 @@ type settingKey struct {
 	preset  string // the default, written like the example; empty if there is none
 	unset   string // behaviour without a value, if there is no default
 	list    bool
-	take    func(s *nodeSettings, word rawValue) error
+	take    func(s *node.Settings, word rawValue) error
 }
 
 // help returns the help text of the key's flag.
@@ -68,17 +69,17 @@ func (k settingKey) split(value string) []string {
 
 // settingKeys returns all keys in the order of the documentation.
 func settingKeys() []settingKey {
-	one := func(take func(s *nodeSettings, v string) error) func(*nodeSettings, rawValue) error {
-		return func(s *nodeSettings, word rawValue) error { return take(s, strings.Join(word.values, "")) }
+	one := func(take func(s *node.Settings, v string) error) func(*node.Settings, rawValue) error {
+		return func(s *node.Settings, word rawValue) error { return take(s, strings.Join(word.values, "")) }
 	}
-	path := func(at func(*nodeSettings) *string) func(*nodeSettings, rawValue) error {
-		return one(func(s *nodeSettings, v string) error { return takePath(at(s), v) })
+	path := func(at func(*node.Settings) *string) func(*node.Settings, rawValue) error {
+		return one(func(s *node.Settings, v string) error { return takePath(at(s), v) })
 	}
-	onOff := func(at func(*nodeSettings) *bool) func(*nodeSettings, rawValue) error {
-		return one(func(s *nodeSettings, v string) error { return takeSwitch(at(s), v) })
+	onOff := func(at func(*node.Settings) *bool) func(*node.Settings, rawValue) error {
+		return one(func(s *node.Settings, v string) error { return takeSwitch(at(s), v) })
 	}
-	listen := func(at func(*nodeSettings) *string) func(*nodeSettings, rawValue) error {
-		return one(func(s *nodeSettings, v string) (err error) {
+	listen := func(at func(*node.Settings) *string) func(*node.Settings, rawValue) error {
+		return one(func(s *node.Settings, v string) (err error) {
 			*at(s), err = listenAddress(v)
 			return err
 		})
@@ -89,7 +90,7 @@ func settingKeys() []settingKey {
 			unset: "the host name without its domain", take: one(takeName)},
 		{path: "data", text: "folder for the data of this " +
 			"node", value: absolutePath, example: defaultData, preset: defaultData,
-			take: path(func(s *nodeSettings) *string { return &s.Data })},
+			take: path(func(s *node.Settings) *string { return &s.Data })},
 		{path: "interfaces", text: "interfaces on which clients are served", value: "interface " +
 			"names", example: "eth0,eth1",
 			unset: "all that are up and have an address, except loopback", list: true, take: takeInterfaces},
@@ -100,7 +101,7 @@ func settingKeys() []settingKey {
 			take: one(takePeerAdvertise)},
 		{path: "admin.listen", text: "address and port of the web console and the admin API", value: listenValue,
 			example: "10.67.0.2:6702", unset: "only the local socket",
-			take: listen(func(s *nodeSettings) *string { return &s.AdminListen })},
+			take: listen(func(s *node.Settings) *string { return &s.AdminListen })},
 		{path: "admin.socket", text: "path of the local socket for dhcpctl",
 			value:   absolutePath + " of at most 107 bytes",
 			example: defaultSocket, preset: defaultSocket, take: one(takeSocket)},
@@ -109,10 +110,10 @@ func settingKeys() []settingKey {
 		{path: "metrics.listen", text: "address and port of /metrics for Prometheus, /healthz and " +
 			"/readyz", value: listenValue,
 			example: "127.0.0.1:6703", unset: "off",
-			take: listen(func(s *nodeSettings) *string { return &s.MetricsListen })},
+			take: listen(func(s *node.Settings) *string { return &s.MetricsListen })},
 		{path: "metrics.profiles", text: "also serve Go profiles at metrics.listen, under /debug/pprof",
 			value: switchValue, example: "off", preset: "off",
-			take: onOff(func(s *nodeSettings) *bool { return &s.Profiles })},
+			take: onOff(func(s *node.Settings) *bool { return &s.Profiles })},
 	}, certificateKeys(path), roomKeys(one, onOff), keaKeys(listen, onOff), bootKeys(one, path, onOff),
 		historyKeys(one, path), []settingKey{
 			{path: "traces.endpoint", text: "URL of an OpenTelemetry collector (gRPC)",
@@ -122,10 +123,10 @@ func settingKeys() []settingKey {
 				value: "above 0%, at most 100%", example: "0.1%", preset: "1%", take: one(takeTracesShare)},
 			{path: "ready-file", text: "file that exists, and is updated, while this node serves all clients",
 				value: absolutePath, example: "/run/port67/ready", unset: "none",
-				take: path(func(s *nodeSettings) *string { return &s.ReadyFile })},
+				take: path(func(s *node.Settings) *string { return &s.ReadyFile })},
 			{path: "allow-slow-disk", text: "start even if the disk of the data folder is too slow for a fast failover",
 				value: switchValue, example: "off", preset: "off",
-				take: onOff(func(s *nodeSettings) *bool { return &s.AllowSlowDisk })},
+				take: onOff(func(s *node.Settings) *bool { return &s.AllowSlowDisk })},
 			{path: "log.level", text: "log level: debug, info, warn or error",
 				value: "debug, info, warn or error", example: "info", preset: "info", take: one(takeLogLevel)},
 			{path: "log.format", text: "log format: text or json", value: "text or json", example: "text", preset: "text",
@@ -135,8 +136,8 @@ func settingKeys() []settingKey {
 
 // historyKeys returns the keys for the lease history and the lease log. one and path build parsers for single
 // values.
-func historyKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, rawValue) error,
-	path func(func(*nodeSettings) *string) func(*nodeSettings, rawValue) error,
+func historyKeys(one func(func(*node.Settings, string) error) func(*node.Settings, rawValue) error,
+	path func(func(*node.Settings) *string) func(*node.Settings, rawValue) error,
 ) []settingKey {
 	return []settingKey{
 		{path: "history.size", text: "maximum size of the lease history on this node (off: no history)",
@@ -146,10 +147,10 @@ func historyKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings,
 			take: one(takeHistoryClients)},
 		{path: "lease-log.folder", text: "folder for the lease log (a record of who had which address)",
 			value: absolutePath, example: "/var/log/port67", unset: "no lease log",
-			take: path(func(s *nodeSettings) *string { return &s.LeaseLog })},
+			take: path(func(s *node.Settings) *string { return &s.LeaseLog })},
 		{path: "lease-log.size", text: "maximum size of one file of the lease log", value: "from 8MiB to " +
 			"1024GiB", example: "1GiB",
-			preset: "100MiB", take: one(func(s *nodeSettings, v string) (err error) {
+			preset: "100MiB", take: one(func(s *node.Settings, v string) (err error) {
 				s.LeaseLogSize, err = sizeOf(v)
 				return err
 			})},
@@ -178,10 +179,10 @@ const (
 
 // defaultSettings returns the default settings: the defaults of the keys, and the name and group that depend
 // on this host.
-func defaultSettings() nodeSettings {
+func defaultSettings() node.Settings {
 	host, _ := os.Hostname() // Without a host name, the key name is required.
 	name, _, _ := strings.Cut(host, ".")
-	s := nodeSettings{Name: name}
+	s := node.Settings{Name: name}
 	for _, k := range settingKeys() {
 		if k.preset != "" {
 			_ = k.take(&s, rawValue{values: k.split(k.preset), list: k.list}) // A test checks every default.
@@ -193,7 +194,7 @@ func defaultSettings() nodeSettings {
 	return s
 }
 
-func takeName(s *nodeSettings, v string) error {
+func takeName(s *node.Settings, v string) error {
 	if !cluster.ValidName(v) {
 		return fmt.Errorf("%q: a name must consist of 1 to 63 letters, digits, hyphens and dots, as in n1", v)
 	}
@@ -212,7 +213,7 @@ func takePath(to *string, v string) error {
 // interfaceNameMax is one less than IFNAMSIZ of Linux.
 const interfaceNameMax = 15
 
-func takeInterfaces(s *nodeSettings, word rawValue) error {
+func takeInterfaces(s *node.Settings, word rawValue) error {
 	if len(word.values) == 0 {
 		return errors.New("empty list; remove the key to serve all interfaces")
 	}
@@ -230,7 +231,7 @@ func takeInterfaces(s *nodeSettings, word rawValue) error {
 	return nil
 }
 
-func takePeerListen(s *nodeSettings, v string) error {
+func takePeerListen(s *node.Settings, v string) error {
 	a, err := netip.ParseAddrPort(bracketed(v))
 	if err != nil || a.Port() == 0 {
 		return fmt.Errorf("%q: not an address with a port, as in 10.67.0.2:6701", v)
@@ -239,7 +240,7 @@ func takePeerListen(s *nodeSettings, v string) error {
 	return nil
 }
 
-func takePeerAdvertise(s *nodeSettings, v string) error {
+func takePeerAdvertise(s *node.Settings, v string) error {
 	v = bracketed(v)
 	host, port, err := net.SplitHostPort(v)
 	if err != nil || host == "" || !isPort(port) {
@@ -273,7 +274,7 @@ func isPort(s string) bool {
 // socketPathMax is the maximum length of a Unix socket path on Linux, without the terminating zero.
 const socketPathMax = 107
 
-func takeSocket(s *nodeSettings, v string) error {
+func takeSocket(s *node.Settings, v string) error {
 	if !filepath.IsAbs(v) {
 		return fmt.Errorf("%q: not an absolute path, as in %s", v, defaultSocket)
 	}
@@ -284,7 +285,7 @@ func takeSocket(s *nodeSettings, v string) error {
 	return nil
 }
 
-func takeGroup(s *nodeSettings, v string) error {
+func takeGroup(s *node.Settings, v string) error {
 	if _, err := user.LookupGroup(v); err != nil {
 		return fmt.Errorf("%q: no such group; create it with: groupadd --system %s", v, v)
 	}
@@ -292,7 +293,7 @@ func takeGroup(s *nodeSettings, v string) error {
 	return nil
 }
 
-func takeHistorySize(s *nodeSettings, v string) (err error) {
+func takeHistorySize(s *node.Settings, v string) (err error) {
 	if on, err := config.ParseBool(v); err == nil && !on {
 		s.HistorySize = 0
 		return nil
@@ -306,7 +307,7 @@ func takeHistorySize(s *nodeSettings, v string) (err error) {
 // The limits of history.clients.
 const clientsMin, clientsMax = 100, 1_000_000
 
-func takeHistoryClients(s *nodeSettings, v string) error {
+func takeHistoryClients(s *node.Settings, v string) error {
 	if on, err := config.ParseBool(v); err == nil && !on {
 		s.LastMessages = 0
 		return nil
@@ -336,7 +337,7 @@ func sizeOf(v string) (int64, error) {
 	return 0, fmt.Errorf("%q: must be a size with a unit, as in 256MiB or 2GiB", v)
 }
 
-func takeLeaseLogKeep(s *nodeSettings, v string) error {
+func takeLeaseLogKeep(s *node.Settings, v string) error {
 	number, ok := strings.CutSuffix(v, "d")
 	days, err := strconv.ParseUint(number, 10, 15)
 	if !ok || err != nil || days == 0 {
@@ -346,7 +347,7 @@ func takeLeaseLogKeep(s *nodeSettings, v string) error {
 	return nil
 }
 
-func takeTracesEndpoint(s *nodeSettings, v string) error {
+func takeTracesEndpoint(s *node.Settings, v string) error {
 	u, err := url.Parse(v)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Port() == "" {
 		return fmt.Errorf("%q: must be a URL with a port, as in https://otel.example.org:4317; "+
@@ -356,7 +357,7 @@ func takeTracesEndpoint(s *nodeSettings, v string) error {
 	return nil
 }
 
-func takeTracesShare(s *nodeSettings, v string) error {
+func takeTracesShare(s *node.Settings, v string) error {
 	number, ok := strings.CutSuffix(v, "%")
 	share, err := strconv.ParseFloat(number, 64)
 	if !ok || err != nil || !(share > 0 && share <= 100) {
@@ -375,7 +376,7 @@ func takeSwitch(to *bool, v string) error {
 	return nil
 }
 
-func takeLogLevel(s *nodeSettings, v string) error {
+func takeLogLevel(s *node.Settings, v string) error {
 	levels := map[string]slog.Level{
 		"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError,
 	}
@@ -387,7 +388,7 @@ func takeLogLevel(s *nodeSettings, v string) error {
 	return nil
 }
 
-func takeLogFormat(s *nodeSettings, v string) error {
+func takeLogFormat(s *node.Settings, v string) error {
 	s.LogJSON = strings.EqualFold(v, "json")
 	if !s.LogJSON && !strings.EqualFold(v, "text") {
 		return fmt.Errorf("%q: must be text or json", v)
@@ -396,7 +397,7 @@ func takeLogFormat(s *nodeSettings, v string) error {
 }
 
 // checkTogether validates the settings in combination, and fills in values that are derived from other settings.
-func checkTogether(s *nodeSettings, file string, words map[string]rawValue) settingProblems {
+func checkTogether(s *node.Settings, file string, words map[string]rawValue) settingProblems {
 	var problems settingProblems
 	wrong := func(key, text string) {
 		origin := file

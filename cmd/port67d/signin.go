@@ -5,27 +5,28 @@ import (
 	"net/url"
 	"strings"
 
+	"port67/cmd/port67d/node"
 	"port67/server/admin/sso"
 	"port67/storage/access"
 )
 
 // signInKeys returns the node file keys for single sign-on.
 func signInKeys() []settingKey {
-	text := func(of func(*sso.Options) *string) func(*nodeSettings, rawValue) error {
-		return func(s *nodeSettings, word rawValue) error {
+	text := func(of func(*sso.Options) *string) func(*node.Settings, rawValue) error {
+		return func(s *node.Settings, word rawValue) error {
 			*of(&s.SignIn) = strings.Join(word.values, "")
 			return nil
 		}
 	}
 	return []settingKey{
 		{path: "sign-in.issuer", text: "single sign-on: URL of the OpenID Connect provider", value: "https URL",
-			example: "https://login.example.org", unset: "none", take: func(s *nodeSettings, word rawValue) error {
+			example: "https://login.example.org", unset: "none", take: func(s *node.Settings, word rawValue) error {
 				return takeHTTPS(&s.SignIn.Issuer, word)
 			}},
 		{path: "sign-in.client-id", text: "single sign-on: client ID of this cluster at the provider", value: "text", example: "port67",
 			take: text(func(o *sso.Options) *string { return &o.ClientID })},
 		{path: "sign-in.secret-file", text: "single sign-on: file with the client secret", value: absolutePath,
-			example: "/etc/port67/sign-in.secret", take: func(s *nodeSettings, word rawValue) error {
+			example: "/etc/port67/sign-in.secret", take: func(s *node.Settings, word rawValue) error {
 				return takePath(&s.SignIn.SecretFile, strings.Join(word.values, ""))
 			}},
 		{path: "sign-in.url", text: "single sign-on: URL of this node's web console",
@@ -40,7 +41,7 @@ func signInKeys() []settingKey {
 			take: text(func(o *sso.Options) *string { return &o.Person })},
 		{path: "sign-in.scopes", text: "single sign-on: scopes to request besides openid",
 			value: "list of scopes", example: "groups",
-			preset: "profile,email", list: true, take: func(s *nodeSettings, word rawValue) error {
+			preset: "profile,email", list: true, take: func(s *node.Settings, word rawValue) error {
 				s.SignIn.Scopes = word.values
 				return nil
 			}},
@@ -59,7 +60,7 @@ func takeHTTPS(to *string, word rawValue) error {
 }
 
 // takeConsole parses the URL of the console, which must not have a path.
-func takeConsole(s *nodeSettings, word rawValue) error {
+func takeConsole(s *node.Settings, word rawValue) error {
 	err := takeHTTPS(&s.SignIn.URL, word)
 	s.SignIn.URL = strings.TrimSuffix(s.SignIn.URL, "/")
 	if err == nil && strings.Count(s.SignIn.URL, "/") > 2 {
@@ -69,7 +70,7 @@ func takeConsole(s *nodeSettings, word rawValue) error {
 }
 
 // takeGrants parses VALUE=ACCOUNT pairs. A value may contain =, but an account name cannot.
-func takeGrants(s *nodeSettings, word rawValue) error {
+func takeGrants(s *node.Settings, word rawValue) error {
 	for _, v := range word.values {
 		i := strings.LastIndexByte(v, '=')
 		if i < 1 || !access.ValidName(v[i+1:]) {
@@ -83,7 +84,7 @@ func takeGrants(s *nodeSettings, word rawValue) error {
 
 // missingForSignIn describes the settings that single sign-on still needs. It returns "" if the settings are
 // complete or single sign-on is off.
-func missingForSignIn(s *nodeSettings) string {
+func missingForSignIn(s *node.Settings) string {
 	var missing []string
 	needed := []struct {
 		key   string

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"port67/cmd/port67d/node"
 )
 
 // unitWait is the time that systemd has to describe the unit.
@@ -26,7 +28,7 @@ type serviceUnit map[string]string
 
 // installedUnit returns the unit that reads the node file of s. It returns nil if there is none, or if this
 // process cannot act as another user.
-func installedUnit(s *nodeSettings) serviceUnit {
+func installedUnit(s *node.Settings) serviceUnit {
 	if file, _ := filepath.Abs(s.File); file != defaultNodeFile || os.Geteuid() != 0 {
 		return nil
 	}
@@ -46,7 +48,7 @@ func installedUnit(s *nodeSettings) serviceUnit {
 
 // runs reports whether the unit runs the node s, and has no property whose effect try does not know. A node
 // with another data folder is usually started in another way.
-func (u serviceUnit) runs(s *nodeSettings) bool {
+func (u serviceUnit) runs(s *node.Settings) bool {
 	unknown := u["EnvironmentFiles"] + u["BindPaths"] + u["BindReadOnlyPaths"] + u["TemporaryFileSystem"] +
 		u["RootDirectory"] + u["RootImage"]
 	return unknown == "" && u["DynamicUser"] != "yes" && strings.Contains(u["ExecStart"], "port67d run ;") &&

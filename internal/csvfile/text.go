@@ -5,8 +5,8 @@
 //
 //	text.go     bytes → text, and a cell's text in UTF-8
 //	scanner.go  text → rows of cells
-//	read.go  a whole table
-//	write.go  rows of cells → text
+//	read.go     a whole table
+//	write.go    rows of cells → text
 //
 // This package is a codec.
 package csvfile

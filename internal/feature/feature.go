@@ -62,11 +62,11 @@ const (
 
 // Level 5.
 const (
-	// Promise makes a lease firm or revocable. A forced deletion waits for every member, a lease records that
+	// FirmLeases makes a lease firm or revocable. A forced deletion waits for every member, a lease records that
 	// two machines use it, and a restored cluster judges its backup when it first serves.
-	Promise = 5
-	Rooms   = 5 // the record of a member has its room, and says whether it is a witness
-	NAT     = 5 // the key server-identifier
+	FirmLeases = 5
+	Rooms      = 5 // the record of a member has its room, and says whether it is a witness
+	NAT        = 5 // the key server-identifier
 
 	BootFiles = 5 // the key no-boot-file, and pkt.file and pkt.sname in expressions
 
@@ -93,16 +93,17 @@ const (
 	NamedColumns = 6
 	// Memory means that every node notes when it runs, so a time without such a note was an outage.
 	Memory = 6
-	// Rivals lets a take-over begin a recovery, and keeps the search for old nodes going until an operator ends
-	// it.
-	Rivals = 6
-	// Grantees keeps two cards apart whose reservation has no address, and keeps a certain lease for the
+	// TakeOverRecovery lets a take-over begin a recovery, and keeps the search for old nodes going until an
+	// operator ends it.
+	TakeOverRecovery = 6
+	// PinnedClients keeps two cards apart whose reservation has no address, and keeps a certain lease for the
 	// identity that it was granted to. It also keeps a host apart from a guest with its own reservation.
-	Grantees = 6
+	PinnedClients = 6
 	// RecordOptions are the DHCP options of a reservation outside the configuration.
 	RecordOptions = 6
-	// Alone adds the key without-quorum, and the waits of addresses whose reservation has ended under it.
-	Alone = 6
+	// WithoutQuorum adds the key without-quorum, and the waits of addresses whose reservation has ended under
+	// it.
+	WithoutQuorum = 6
 )
 
 // Level 7.
@@ -134,9 +135,9 @@ const (
 	MovedCards = 8
 	// ReturnProbes keeps the probes when the return of the absent members ends a recovery.
 	ReturnProbes = 8
-	// Stays books a client of a pool for no longer than it has stayed. A client that returns after its
+	// Tenure books a client of a pool for no longer than it has stayed. A client that returns after its
 	// address has become free begins a new stay.
-	Stays = 8
+	Tenure = 8
 	// SingleLease adds the form lease: 1h.
 	SingleLease = 8
 	// BootMoves denies a booting client an address that it must leave, if the client can get another address.

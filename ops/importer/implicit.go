@@ -43,9 +43,9 @@ type carriedBehavior struct {
 	value   bool
 }
 
-// AddImplicitDefaults writes the defaults of a server into its imported configuration c, unless the server's file has set
-// them. It appends the entries to r, with the first line of file as their place. No entry is an omission, so
-// a default never fails a strict import.
+// AddImplicitDefaults writes the defaults of a server into its imported configuration c, unless the server's
+// file has set them. It appends the entries to r, with the first line of file as their place. No entry is an
+// omission, so a default never fails a strict import.
 func AddImplicitDefaults(from Server, file string, c *config.Config, r *Report) {
 	for _, b := range carried {
 		if setting := b.setting(&c.Settings); *setting == nil && b.applies(from, c) {

@@ -18,6 +18,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/members"
 	"port67/storage"
 )
 
@@ -53,8 +54,8 @@ func serveBy(t *testing.T, scheme string, level uint32) *node {
 	opt := admin.Options{
 		Cluster: cluster, Socket: filepath.Join(t.TempDir(), "admin.sock"),
 		Other: admin.Port{Key: "kea.listen", Listen: "127.0.0.1:0", TLS: scheme == "https", Answer: keaapi.New},
-		Traffic: func() []admin.Traffic {
-			return []admin.Traffic{
+		Traffic: func() []members.Traffic {
+			return []members.Traffic{
 				{Type: "discover", Outcome: "offered", Messages: 3}, {Type: "request", Outcome: "acknowledged", Messages: 2},
 				{Type: "dhcpv6_solicit", Outcome: "offered", Messages: 1},
 			}

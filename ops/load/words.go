@@ -15,9 +15,9 @@ import (
 	"port67/internal/humanize"
 )
 
-// Words formats the value of an option as in a configuration file, using the clients' library. It returns ""
+// FormatOption formats the value of an option as in a configuration file, using the clients' library. It returns ""
 // if the library does not know the option's format, or the value does not match the format.
-func Words(code uint8, data []byte) string {
+func FormatOption(code uint8, data []byte) string {
 	c, o := dhcpv4.GenericOptionCode(code), dhcpv4.Options{code: data}
 	switch code {
 	case 1, 16, 28, 32, 50, 54: // one address

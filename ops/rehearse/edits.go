@@ -169,7 +169,7 @@ func (x *edits) compareReservation(r *config.Reservation, in []*config.CompiledS
 		if l.sub, _ = c.SubnetOf(a); l.sub != nil && r.Address.IsValid() {
 			l.res, _ = l.sub.ReservationAt(a)
 		} else if l.sub != nil {
-			shown := c.Shown(who.Key, lease.HardwareKey(1, who.Hardware), "", nil)
+			shown := c.IdentityOf(who.Key, lease.HardwareKey(1, who.Hardware), "", nil)
 			l.res, _ = l.sub.Link.ReservationFor(&shown)
 		}
 		return l

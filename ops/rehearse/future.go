@@ -307,7 +307,7 @@ func (m *Move) lend(a netip.Addr) {
 	if l, _ := m.stage.View().Lease(a); m.stage.Runs(a) {
 		m.reference.Apply(storage.TakeLease{
 			Client: storage.Client{Key: l.Client, HType: l.HType, CHAddr: l.CHAddr, RelayInfo: l.RelayInfo},
-			Addr:   a, Left: l.Remaining(m.stage.View().Clock()), Told: l.Told,
+			Addr:   a, Left: l.Remaining(m.stage.View().Clock()), AckedTime: l.AckedTime,
 		})
 	}
 }

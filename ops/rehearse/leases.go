@@ -27,7 +27,7 @@ func (m *Move) takeFromFile(l *kea.Lease, current bool) {
 	now := m.stage.Now().Unix()
 	c := storage.TakeLease{
 		Client: storage.Client{Key: l.Key(), RelayInfo: string(l.RelayInfo)}, Addr: l.Addr, Bits: l.Bits,
-		Left: l.Left(now), Told: lease.Seconds(l.Lifetime), Age: l.Age(now), Declined: l.Declined,
+		Left: l.Left(now), AckedTime: lease.Seconds(l.Lifetime), Age: l.Age(now), Declined: l.Declined,
 	}
 	if len(l.CHAddr) > 0 {
 		c.Client.HType, c.Client.CHAddr = 1, string(l.CHAddr)
@@ -38,7 +38,7 @@ func (m *Move) takeFromFile(l *kea.Lease, current bool) {
 		m.stage.Apply(c)
 	}
 	if m.TellsRemainder {
-		m.fullTimes[subnetTime{m.subnetOf(l.Addr), c.Told}] = true
+		m.fullTimes[subnetTime{m.subnetOf(l.Addr), c.AckedTime}] = true
 	}
 }
 
@@ -66,7 +66,7 @@ func (m *Move) give(c *storage.TakeLease, boots bool) {
 func (m *Move) follow(p *played, boots bool) {
 	for _, l := range p.before.Leases {
 		c := storage.TakeLease{
-			Client: p.sender, Addr: l.Addr, Bits: l.Bits, Left: p.before.LeaseTime, Told: p.before.LeaseTime,
+			Client: p.sender, Addr: l.Addr, Bits: l.Bits, Left: p.before.LeaseTime, AckedTime: p.before.LeaseTime,
 		}
 		switch {
 		case l.Bits > 0:
@@ -256,7 +256,7 @@ func (m *Move) rewrite(p *played, a netip.Addr) {
 		m.stage.Apply(storage.DeleteLease{Addr: a, Force: true})
 		m.stage.Apply(storage.TakeLease{
 			Client: storage.Client{Key: key, HType: l.HType, CHAddr: l.CHAddr, RelayInfo: l.RelayInfo},
-			Addr:   a, Left: left, Told: l.Told,
+			Addr:   a, Left: left, AckedTime: l.AckedTime,
 		})
 	}
 }

@@ -221,7 +221,7 @@ func (m *Move) rewritten(hardware string) bool {
 	}
 	of := func(c *config.Compiled) (all []config.Reservation) {
 		key := lease.HardwareKey(1, []byte(hardware))
-		shown := c.Shown(key, key, "", nil)
+		shown := c.IdentityOf(key, key, "", nil)
 		for _, sub := range c.Subnets() {
 			if r, ok := sub.Link.ReservationFor(&shown); ok {
 				all = append(all, *r.Reservation)

@@ -3,16 +3,16 @@
 // and compares the answers (design/admin.md#rehearsal).
 //
 //	rehearse.go  the inputs and the result
-//	exchange.go   pairs messages with answers, and recognizes the old servers
-//	judge.go      plays one exchange
-//	leases.go     the old server's leases, and the clients that are known only from files
-//	silence.go    the clients whose answers the capture lacks
-//	pair.go       the first lease of a failover pair
-//	future.go     the next renewal and the next start of each client
-//	turns.go      the identities of a device, which start one after the other
-//	omitted.go    the elements that the import has omitted
-//	edits.go      the changes of the imported configuration that the capture does not show
-//	place.go      finds the cause of a difference in the old server's files
+//	exchange.go  pairs messages with answers, and recognizes the old servers
+//	judge.go     plays one exchange
+//	leases.go    the old server's leases, and the clients that are known only from files
+//	silence.go   the clients whose answers the capture lacks
+//	pair.go      the first lease of a failover pair
+//	future.go    the next renewal and the next start of each client
+//	turns.go     the identities of a device, which start one after the other
+//	omitted.go   the elements that the import has omitted
+//	edits.go     the changes of the imported configuration that the capture does not show
+//	place.go     finds the cause of a difference in the old server's files
 //
 // This package is a spine.
 package rehearse

@@ -107,8 +107,8 @@ func (c *cluster) change(ctx context.Context, change *adminv1.ReservationChange,
 	return resp.GetReservations()[0], nil
 }
 
-// inWords converts an error into the summary and detail of a diagnostic.
-func inWords(err error) (summary, detail string) {
+// describeError converts an error into the summary and detail of a diagnostic.
+func describeError(err error) (summary, detail string) {
 	s := status.Convert(err)
 	if failover.IsMissing(err) {
 		return "The node has no quorum", s.Message() +
@@ -126,7 +126,7 @@ func inWords(err error) (summary, detail string) {
 
 // report adds a diagnostic for a failed call, at the attribute of m that the cluster names as the cause.
 func report(to *diag.Diagnostics, m reservation, err error) {
-	summary, detail := inWords(err)
+	summary, detail := describeError(err)
 	at := m.attribute(err)
 	if at == "" {
 		to.AddError(summary, detail)

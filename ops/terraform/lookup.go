@@ -56,7 +56,7 @@ func (l *lookup[M]) Read(ctx context.Context, req datasource.ReadRequest, resp *
 		return
 	}
 	if err := l.look(ctx, l.cluster, &m); err != nil {
-		summary, detail := inWords(err)
+		summary, detail := describeError(err)
 		resp.Diagnostics.AddAttributeError(path.Root(l.key), summary, detail)
 		return
 	}

@@ -19,6 +19,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage"
+	"port67/storage/membership"
 	"port67/test/testenv"
 )
 
@@ -75,7 +76,7 @@ func troubledSite(t *testing.T) *relaySite {
 
 func TestListAlarms_Ranked(t *testing.T) {
 	s := troubledSite(t)
-	opt := admin.Options{UnservedClients: s.unservedNow(), Cluster: statusOverride{s.Cluster, func(st *admin.ClusterStatus) {
+	opt := admin.Options{UnservedClients: s.unservedNow(), Cluster: statusOverride{s.Cluster, func(st *membership.Status) {
 		st.Members[2].Alive, st.Members[2].LastSeen = false, time.Hour
 	}}}
 	got := wantRows(t, opt, "CRITICAL Subnet cameras is full (2)", "WARNING Node n3 is not responding",
@@ -105,8 +106,8 @@ func TestListAlarms_OfOtherNodes(t *testing.T) {
 	report := unlistening(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), Unserved: func() map[string]string {
 		return map[string]string{"eth7": "it is gone"}
 	}}).NodeReport()
-	answer := func(r admin.NodeReport) admin.AskNode {
-		return func(context.Context, storage.NodeID) (admin.NodeReport, error) { return r, nil }
+	answer := func(r alarms.NodeReport) alarms.AskNode {
+		return func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return r, nil }
 	}
 	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: fewer, AskNode: answer(report)},
 		"CRITICAL Subnet cameras is full (3)", "WARNING Interface eth7 of n1 is not served",
@@ -122,7 +123,7 @@ func TestAlarms_Age(t *testing.T) {
 		s.configure(small)
 		s.Apply(admintest.Bind(admintest.Client(98, ""), "10.70.0.0/24", "10.70.0.9"))
 		var second atomic.Pointer[admin.Server]
-		first := run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (r admin.NodeReport, _ error) {
+		first := run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (r alarms.NodeReport, _ error) {
 			if other := second.Load(); other != nil {
 				r = other.NodeReport()
 			}
@@ -130,7 +131,7 @@ func TestAlarms_Age(t *testing.T) {
 		}})
 		want := func(who string, node *admin.Server, age time.Duration, older bool) {
 			t.Helper()
-			a := node.Teller().Alarm(subject)
+			a := node.EventSource().Alarm(subject)
 			if (a.GetAge().AsDuration()-age).Abs() > time.Second || a == nil || a.GetMayBeOlder() != older {
 				t.Errorf("%s: got %v, want the age %v, and as a minimum: %t", who, a, age, older)
 			}
@@ -141,7 +142,7 @@ func TestAlarms_Age(t *testing.T) {
 		want("nobody was watching", first, 10*time.Minute, false)
 
 		alone := run(t, admin.Options{Cluster: s.Cluster})
-		second.Store(run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
+		second.Store(run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
 			return first.NodeReport(), nil
 		}}))
 		<-time.After(time.Minute)
@@ -205,7 +206,7 @@ func TestAlarms_DevicesWithoutQuorum(t *testing.T) {
 		for i := range count {
 			devices = append(devices, waiting.Device{Hardware: fmt.Sprint("till ", i)})
 		}
-		fi := &alarms.Finder{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}}
+		fi := &alarms.Evaluator{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}}
 		fi.WaitingDevices = func() []waiting.Device { return devices }
 		fi.Memory = new(localstore.Store)
 		a := fi.List().GetAlarms()[0]

@@ -18,10 +18,13 @@ import (
 	peerv1 "port67/proto/peer/v1"
 	"port67/server"
 	"port67/server/admin"
+	"port67/server/admin/activity"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage"
+	"port67/storage/membership"
 	"port67/test/testenv"
 )
 
@@ -37,8 +40,8 @@ type night struct {
 	strays int  // devices behind an unknown relay agent
 	cutOff bool // n2 has no contact
 
-	third    func(*admin.MemberStatus) // changes the status of n3; may be nil
-	reported *adminv1.Alarm            // by the other nodes; may be nil
+	third    func(*membership.Member) // changes the status of n3; may be nil
+	reported *adminv1.Alarm           // by the other nodes; may be nil
 }
 
 // nightNode is the cluster as one node sees it.
@@ -49,7 +52,7 @@ type nightNode struct {
 
 func (n nightNode) Self() storage.NodeID { return n.id }
 
-func (n nightNode) Status() admin.ClusterStatus {
+func (n nightNode) Status() membership.Status {
 	st := n.Cluster.Status()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -81,7 +84,7 @@ func (n *night) start(i int) {
 	members := n.Cluster.Status().Members
 	s, err := admin.NewServer(admin.Options{
 		Cluster: nightNode{n, members[i].Node.ID}, Memory: filepath.Join(n.folder, fmt.Sprint(i)),
-		Work:    func() admin.Work { return admin.Work{Leases: uint64(time.Now().Unix())} },
+		Work:    func() activity.Work { return activity.Work{Leases: uint64(time.Now().Unix())} },
 		AskNode: n.report,
 		AskReport: func(ctx context.Context, id storage.NodeID, req *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
 			var other *admin.Server
@@ -121,7 +124,7 @@ func (n *night) start(i int) {
 	n.change(func() { n.nodes[i], n.stops[i] = s, func() { cancel(); running.Wait() } })
 }
 
-func (n *night) report(context.Context, storage.NodeID) (r admin.NodeReport, _ error) {
+func (n *night) report(context.Context, storage.NodeID) (r alarms.NodeReport, _ error) {
 	n.change(func() {
 		if a := n.reported; a != nil {
 			r.Alarms, r.Details = map[string]string{a.GetSubject(): a.GetText()}, []*adminv1.Alarm{a}
@@ -325,10 +328,10 @@ func TestMute_OfAPoolThatIsFullByDesign(t *testing.T) {
 func TestMute_DoesNotPassToAReplacement(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
-		n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive = false } })
+		n.change(func() { n.third = func(m *membership.Member) { m.Alive = false } })
 		n.mute("node n3")
 		n.wantMuted("the broken node", true)
-		n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive, m.Node.ID = false, "another" } })
+		n.change(func() { n.third = func(m *membership.Member) { m.Alive, m.Node.ID = false, "another" } })
 		n.wantMuted("its replacement", false)
 	})
 }
@@ -350,7 +353,7 @@ func TestAlarmHistory_AFailureBetweenPlannedStops(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		for _, drained := range []bool{true, false, true} {
-			n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive, m.Node.Drained = false, drained } })
+			n.change(func() { n.third = func(m *membership.Member) { m.Alive, m.Node.Drained = false, drained } })
 			<-time.After(20 * time.Second)
 			n.change(func() { n.third = nil })
 			<-time.After(20 * time.Second)

@@ -23,6 +23,7 @@ import (
 	"port67/server/diag/coverage"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
 	"port67/storage/zone"
 )
@@ -36,13 +37,13 @@ func (obliging) InstalledProgram(context.Context, storage.NodeID) (string, uint3
 func (obliging) RestartNode(context.Context, storage.NodeID, bool) error { return nil }
 func (obliging) AddAuthority(context.Context, bool) error                { return nil }
 func (obliging) RetireAuthority(context.Context, bool) error             { return nil }
-func (obliging) Forget(*admin.ClusterStatus, netip.Addr)                 {}
+func (obliging) Forget(*membership.Status, netip.Addr)                   {}
 
 func (obliging) RenewCertificate(context.Context, storage.NodeID) (time.Time, error) {
 	return time.Now(), nil
 }
 
-func (obliging) Reports(*admin.ClusterStatus, time.Duration) map[storage.NodeID]*coverage.Report {
+func (obliging) Reports(*membership.Status, time.Duration) map[storage.NodeID]*coverage.Report {
 	return map[storage.NodeID]*coverage.Report{admintest.Self: {
 		Sources: []coverage.Source{{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1")}},
 	}}
@@ -63,8 +64,8 @@ func newAPIRig(t *testing.T, level uint32) *apiRig {
 	r.conn = serveWith(t, admin.Options{
 		Cluster: r.Cluster, Explainer: r.Explainer(), Recaller: r.Explainer(), Restarter: obliging{},
 		Certificates: obliging{}, Sources: obliging{},
-		Continue: func(context.Context, redundancy.Wish) (redundancy.Continued, error) {
-			return redundancy.Continued{Survivors: []string{"n1"}, Absent: []string{"n2"}}, nil
+		TakeOver: func(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error) {
+			return redundancy.TakeOverResult{Survivors: []string{"n1"}, Absent: []string{"n2"}}, nil
 		},
 	})
 	protoregistry.GlobalFiles.RangeFilesByPackage("port67.admin.v1", func(f protoreflect.FileDescriptor) bool {

@@ -41,7 +41,7 @@ func (r *apiRig) values(name, request string) string {
 	}
 	var words []string
 	for _, o := range got[len(got)-1].Diff.Decode().Objects {
-		words = append(words, o.Words())
+		words = append(words, o.Describe())
 	}
 	return strings.Join(words, "; ")
 }

@@ -29,6 +29,7 @@ import (
 	"port67/server/admin/authz"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/membership"
 )
 
 // authorize refuses a call that its caller may not make, and otherwise adds the caller to the context.
@@ -204,7 +205,7 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 // off. Such a node must not call a token unknown, because a browser would then discard the token.
 func (s *Server) behind() bool {
 	st := s.opt.Cluster.Status()
-	return st.Leader == "" || slices.ContainsFunc(st.Members, func(m MemberStatus) bool {
+	return st.Leader == "" || slices.ContainsFunc(st.Members, func(m membership.Member) bool {
 		return m.Node.ID == st.Self && m.Lag > 0
 	})
 }

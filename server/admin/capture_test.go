@@ -10,6 +10,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
+	"port67/server/admin/members"
 	"port67/server/diag/tap"
 )
 
@@ -87,13 +88,15 @@ func TestCaptureMessages_Refused(t *testing.T) {
 
 func TestExamineNode(t *testing.T) {
 	c := sample(t)
-	found, trouble := admin.Examination{
+	found, trouble := members.Examination{
 		DataFolder: "/data", FreeBytes: 1, TotalBytes: 2, SyncTime: time.Second, Time: time.Unix(67, 0),
 	}, error(nil)
 	client := adminv1.NewClusterServiceClient(serveWith(t, admin.Options{
 		Cluster: c, Explainer: c.Explainer(),
-		Examine: func() (admin.Examination, error) { return found, trouble },
-		Traffic: func() []admin.Traffic { return []admin.Traffic{{Type: "discover", Outcome: "offered", Messages: 3}} },
+		Examine: func() (members.Examination, error) { return found, trouble },
+		Traffic: func() []members.Traffic {
+			return []members.Traffic{{Type: "discover", Outcome: "offered", Messages: 3}}
+		},
 	}))
 	got, err := client.ExamineNode(deadline(t), &adminv1.ExamineNodeRequest{})
 	if err != nil || got.GetNodeName() != "n1" || got.GetInterfaces()[0].GetPrefixes()[0] != "10.67.0.2/16" ||

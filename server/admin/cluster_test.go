@@ -18,6 +18,7 @@ import (
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 func TestGetStatus(t *testing.T) {
@@ -43,7 +44,7 @@ func TestGetStatus(t *testing.T) {
 // youngCluster is a cluster whose third node has just joined.
 type youngCluster struct{ *admintest.Cluster }
 
-func (c youngCluster) Status() admin.ClusterStatus {
+func (c youngCluster) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.LossesBearable, st.Members[2].Voter = 0, false
 	return st
@@ -60,7 +61,7 @@ func TestGetStatus_MarginOfYoungCluster(t *testing.T) {
 // justJoined is a cluster whose first node has not been contacted by a leader yet.
 type justJoined struct{ *admintest.Cluster }
 
-func (c justJoined) Status() admin.ClusterStatus {
+func (c justJoined) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.LossesBearable, st.AppliedIndex = -1, 0
 	return st
@@ -77,7 +78,7 @@ func TestGetStatus_NewNodeDoesNotReportALostQuorum(t *testing.T) {
 // restartedAlone is a cluster whose first node has restarted without a quorum.
 type restartedAlone struct{ *admintest.Cluster }
 
-func (c restartedAlone) Status() admin.ClusterStatus {
+func (c restartedAlone) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.LossesBearable, st.Unapplied = -1, 7
 	return st
@@ -361,7 +362,7 @@ func TestFinalizeUpgrade_P16(t *testing.T) {
 // besideTheOld is a restored cluster that has found a running node of its predecessor.
 type besideTheOld struct{ *admintest.Cluster }
 
-func (c besideTheOld) Status() admin.ClusterStatus {
+func (c besideTheOld) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.Predecessor = "node old1 answers"
 	return st
@@ -369,7 +370,7 @@ func (c besideTheOld) Status() admin.ClusterStatus {
 
 func TestPredecessor_P1_IsAnAlarmAndKeepsTheRecovery(t *testing.T) {
 	c := besideTheOld{sample(t)}
-	if alarms := unlistening(t, admin.Options{Cluster: c}).Teller().Alarms(); alarms["predecessor"] != "node old1 answers" {
+	if alarms := unlistening(t, admin.Options{Cluster: c}).EventSource().Alarms(); alarms["predecessor"] != "node old1 answers" {
 		t.Errorf("the alarms are %q, want the old node", alarms)
 	}
 	_, err := adminv1.NewClusterServiceClient(serve(t, c)).EndRecovery(deadline(t), &adminv1.EndRecoveryRequest{})

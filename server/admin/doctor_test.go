@@ -16,6 +16,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/storage"
 )
 
@@ -74,13 +75,13 @@ func TestListFindings_Nodes(t *testing.T) {
 	identity := func() (tls.Certificate, *x509.CertPool, error) { return node, a.Pool(), nil }
 	far := run(t, admin.Options{
 		Cluster: c, Listen: "127.0.0.1:0", Identity: identity, Explainer: c.Explainer(),
-		Foreign: func() []admin.ForeignServer {
-			return []admin.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 3}}
+		Foreign: func() []alarms.ForeignServer {
+			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 3}}
 		},
 	})
 	conn := serveWith(t, admin.Options{
 		Cluster: c, Identity: identity, Explainer: c.Explainer(),
-		AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) { return far.NodeReport(), nil },
+		AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return far.NodeReport(), nil },
 	})
 	atLoopback(t, c, map[string]string{"n2": far.Addr().String(), "n3": ""})
 	root, api := adminv1.NewAccessServiceClient(conn), adminv1.NewDoctorServiceClient(conn)

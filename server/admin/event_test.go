@@ -19,6 +19,7 @@ import (
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // listener is a client of WatchEvents.
@@ -146,7 +147,7 @@ type watchedCluster struct {
 	looks atomic.Int32
 }
 
-func (c *watchedCluster) Status() admin.ClusterStatus {
+func (c *watchedCluster) Status() membership.Status {
 	c.looks.Add(1)
 	return c.Cluster.Status()
 }

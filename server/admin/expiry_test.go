@@ -23,7 +23,7 @@ type survivor struct {
 
 func (s survivor) Upper() (lease.Instant, bool) { return s.Status().Clock, !s.restarted }
 
-func (s survivor) Alone() *noquorum.Copy {
+func (s survivor) NoQuorumCopy() *noquorum.Copy {
 	var b bytes.Buffer
 	s.Freeze(func(storage.View) {}).WriteTo(&b)
 	state, _ := storage.Restore(&b)

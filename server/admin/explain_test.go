@@ -12,12 +12,13 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/configfile"
 )
 
 // explaining returns a client for the ExplainService of n1, which serves clients on eth0.
-func explaining(t *testing.T, c *admintest.Cluster, e admin.Explainer) adminv1.ExplainServiceClient {
+func explaining(t *testing.T, c *admintest.Cluster, e api.Explainer) adminv1.ExplainServiceClient {
 	t.Helper()
 	return adminv1.NewExplainServiceClient(serveWith(t, admin.Options{Cluster: c, Explainer: e}))
 }

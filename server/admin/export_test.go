@@ -6,7 +6,7 @@ import (
 )
 
 // AlarmsOf and ClusterOf return services of s, for tests in virtual time, which cannot use sockets.
-func AlarmsOf(s *Server) adminv1.AlarmServiceServer    { return &events.Alarms{Finder: s.finder} }
+func AlarmsOf(s *Server) adminv1.AlarmServiceServer    { return &events.Alarms{Evaluator: s.finder} }
 func ClusterOf(s *Server) adminv1.ClusterServiceServer { return s.members }
 
 // SetMemory sets the memory of a server that has no calls yet.

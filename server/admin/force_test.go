@@ -12,10 +12,10 @@ import (
 
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // unreliable is a cluster whose last member may be silent, or may not confirm entries.
@@ -25,7 +25,7 @@ type unreliable struct {
 	confirms func() bool
 }
 
-func (c *unreliable) Status() admin.ClusterStatus {
+func (c *unreliable) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.Members[len(st.Members)-1].Alive = !c.silent
 	return st
@@ -54,7 +54,7 @@ func TestDeleteLease_P1_NeedsEveryMember(t *testing.T) {
 		{"the device boots", false, true, 1, "changed during the deletion", lease.Bound},
 		{"the device boots and leaves", false, true, 2, "changed during the deletion", lease.Released},
 	} {
-		for _, level := range []uint32{feature.Promise - 1, storage.Level} {
+		for _, level := range []uint32{feature.FirmLeases - 1, storage.Level} {
 			c := &unreliable{Cluster: admintest.SampleAt(t, level), silent: tc.silent}
 			var before lease.Lease
 			c.Read(func(v storage.View) { before, _ = v.Lease(address) })

@@ -18,6 +18,7 @@ import (
 	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 func wantWords(t *testing.T, got any, err error, words ...string) {
@@ -110,7 +111,7 @@ type thirdDown struct {
 	down atomic.Bool
 }
 
-func (c *thirdDown) Status() admin.ClusterStatus {
+func (c *thirdDown) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.Members[2].Alive = !c.down.Load()
 	return st

@@ -9,16 +9,18 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // statusOverride is a cluster whose status a test can modify.
 type statusOverride struct {
 	*admintest.Cluster
-	change func(*admin.ClusterStatus)
+	change func(*membership.Status)
 }
 
-func (s statusOverride) Status() admin.ClusterStatus {
+func (s statusOverride) Status() membership.Status {
 	st := s.Cluster.Status()
 	s.change(&st)
 	return st
@@ -32,42 +34,42 @@ func TestImpairments(t *testing.T) {
 	}
 	cluster := admintest.New(t)
 	cluster.Configure(conf, "")
-	on := func(addr string, alive bool) admin.MemberStatus {
-		return admin.MemberStatus{
+	on := func(addr string, alive bool) membership.Member {
+		return membership.Member{
 			Node: storage.Node{ID: "x", Name: "far", Addresses: []netip.Addr{netip.MustParseAddr(addr)}}, Alive: alive,
 		}
 	}
 	for _, c := range []struct {
 		name   string
-		change func(*admin.ClusterStatus)
-		e      admin.Exchanges
+		change func(*membership.Status)
+		e      alarms.Exchanges
 		want   string // the only expected subject; empty: none
 	}{
-		{"all is well", func(*admin.ClusterStatus) {}, admin.Exchanges{Untaken: 3, UntakenFor: time.Hour}, ""},
-		{"an election", func(s *admin.ClusterStatus) { s.CommitWait = 2 * time.Second }, admin.Exchanges{}, ""},
-		{"nothing is committed", func(s *admin.ClusterStatus) { s.CommitWait = 9 * time.Second }, admin.Exchanges{}, "commits"},
-		{"there is no quorum, which is said elsewhere", func(s *admin.ClusterStatus) {
+		{"all is well", func(*membership.Status) {}, alarms.Exchanges{Untaken: 3, UntakenFor: time.Hour}, ""},
+		{"an election", func(s *membership.Status) { s.CommitWait = 2 * time.Second }, alarms.Exchanges{}, ""},
+		{"nothing is committed", func(s *membership.Status) { s.CommitWait = 9 * time.Second }, alarms.Exchanges{}, "commits"},
+		{"there is no quorum, which is said elsewhere", func(s *membership.Status) {
 			s.CommitWait, s.LossesBearable = time.Hour, -1
-		}, admin.Exchanges{}, ""},
-		{"offers to many at once", func(*admin.ClusterStatus) {}, admin.Exchanges{Untaken: 90, UntakenFor: time.Second}, ""},
-		{"offers that nobody takes", func(*admin.ClusterStatus) {}, admin.Exchanges{Untaken: 90, UntakenFor: time.Hour}, "offers"},
-		{"the only node of a link is gone", func(s *admin.ClusterStatus) {
+		}, alarms.Exchanges{}, ""},
+		{"offers to many at once", func(*membership.Status) {}, alarms.Exchanges{Untaken: 90, UntakenFor: time.Second}, ""},
+		{"offers that nobody takes", func(*membership.Status) {}, alarms.Exchanges{Untaken: 90, UntakenFor: time.Hour}, "offers"},
+		{"the only node of a link is gone", func(s *membership.Status) {
 			s.Members = append(s.Members, on("10.1.0.2", false))
-		}, admin.Exchanges{}, "subnet 10.1.0.0/24"},
-		{"the only node of a link lags, but serves", func(s *admin.ClusterStatus) {
+		}, alarms.Exchanges{}, "subnet 10.1.0.0/24"},
+		{"the only node of a link lags, but serves", func(s *membership.Status) {
 			s.Members = append(s.Members, on("10.1.0.2", true))
 			s.Members[len(s.Members)-1].Trouble, s.Members[len(s.Members)-1].Lagging = "slow", true
-		}, admin.Exchanges{}, ""},
-		{"one of two nodes of a link is gone", func(s *admin.ClusterStatus) {
+		}, alarms.Exchanges{}, ""},
+		{"one of two nodes of a link is gone", func(s *membership.Status) {
 			s.Members = append(s.Members, on("10.1.0.2", false), on("10.1.0.3", true))
-		}, admin.Exchanges{}, ""},
-		{"the node is gone, and a relay agent is there", func(s *admin.ClusterStatus) {
+		}, alarms.Exchanges{}, ""},
+		{"the node is gone, and a relay agent is there", func(s *membership.Status) {
 			s.Members = append(s.Members, on("10.3.0.2", false))
-		}, admin.Exchanges{}, ""},
+		}, alarms.Exchanges{}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conn := serveWith(t, admin.Options{
-				Cluster: statusOverride{cluster, c.change}, Exchanges: func() admin.Exchanges { return c.e },
+				Cluster: statusOverride{cluster, c.change}, Exchanges: func() alarms.Exchanges { return c.e },
 			})
 			st, err := adminv1.NewClusterServiceClient(conn).GetStatus(t.Context(), &adminv1.GetStatusRequest{})
 			if err != nil {

@@ -34,7 +34,8 @@ type inProcessConn struct {
 	peers sync.Map // peers of running calls: number as text → *peer.Peer
 }
 
-// newInProcessConn returns a line. Its Listener must be served by a server that uses the line's ServerOptions.
+// newInProcessConn returns a line. Its Listener must be served by a server that uses the line's
+// ServerOptions.
 func newInProcessConn() *inProcessConn { return &inProcessConn{Listener: bufconn.Listen(bufferLen)} }
 
 // ServerOptions returns the options that give a server the peers of this line. They must precede all
@@ -88,7 +89,8 @@ func (l *inProcessConn) send(ctx context.Context, method string, req, reply any,
 	return next(ctx, method, req, reply, conn, opts...)
 }
 
-func (l *inProcessConn) sendStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string,
+func (l *inProcessConn) sendStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn,
+	method string,
 	next grpc.Streamer, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	ctx, over, err := l.announce(ctx)

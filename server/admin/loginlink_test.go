@@ -14,6 +14,7 @@ import (
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // atN2 is the cluster as n2 sees it.
@@ -21,7 +22,7 @@ type atN2 struct{ *admintest.Cluster }
 
 func (atN2) Self() storage.NodeID { return "21111111-0000-4000-8000-000000000002" }
 
-func (s atN2) Status() admin.ClusterStatus {
+func (s atN2) Status() membership.Status {
 	st := s.Cluster.Status()
 	st.Self = s.Self()
 	return st

@@ -13,6 +13,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/lease"
@@ -123,7 +124,7 @@ func TestImpairments_ZoneInTrouble(t *testing.T) {
 	if err := cluster.AddZones(); err != nil {
 		t.Fatal(err)
 	}
-	if n := admin.CountImpairments(admin.Impairments(hourAgoCluster{cluster}, admin.Exchanges{}))[admin.ImpairedZone]; n != 1 {
+	if n := admin.CountImpairments(admin.Impairments(hourAgoCluster{cluster}, alarms.Exchanges{}))[alarms.ImpairedZone]; n != 1 {
 		t.Errorf("%d zones in trouble, want 1", n)
 	}
 }

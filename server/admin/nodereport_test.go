@@ -11,6 +11,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
+	"port67/server/admin/alarms"
 	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/test/testenv"
@@ -36,12 +37,12 @@ func TestAlarms_OfOtherNodes(t *testing.T) {
 		follower := unlistening(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.server.UnservedClients})
 		var calls atomic.Int32
 		var failure error
-		leader := unlistening(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
+		leader := unlistening(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
 			if calls.Add(1); failure != nil {
-				return admin.NodeReport{}, failure
+				return alarms.NodeReport{}, failure
 			}
 			return follower.NodeReport(), nil
-		}}).Teller()
+		}}).EventSource()
 		want := func(when string, after time.Duration, raised bool, rounds int32) {
 			t.Helper()
 			<-time.After(after)
@@ -62,8 +63,8 @@ func TestAlarms_OfOtherNodes(t *testing.T) {
 
 // A caller without the right to examine other nodes also gets their findings about clients.
 func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
-	conn := serveWith(t, admin.Options{Cluster: sample(t), AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
-		return admin.NodeReport{
+	conn := serveWith(t, admin.Options{Cluster: sample(t), AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+		return alarms.NodeReport{
 			Alarms: map[string]string{"link 10.71.0.1 (unknown_link)": "no subnet"},
 			Details: []*adminv1.Alarm{{
 				Subject: "link 10.71.0.1 (unknown_link)", Kind: "unknown_link", Area: "clients", Text: "no subnet",
@@ -81,11 +82,11 @@ func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
 // A stray reply of another server is only a notice.
 func TestAlarms_StrayReply(t *testing.T) {
 	for heard, want := range map[uint64]adminv1.Verdict{1: adminv1.Verdict_VERDICT_WARNING, 3: adminv1.Verdict_VERDICT_PROBLEM} {
-		opt := admin.Options{Cluster: sample(t), Foreign: func() []admin.ForeignServer {
-			return []admin.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
+		opt := admin.Options{Cluster: sample(t), Foreign: func() []alarms.ForeignServer {
+			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
 		}}
 		resp, err := adminv1.NewDoctorServiceClient(serveWith(t, opt)).ListFindings(deadline(t), &adminv1.ListFindingsRequest{Nodes: true})
-		raised := unlistening(t, opt).Teller().Alarm("DHCP server 10.67.0.9").GetKind() == "foreign_server"
+		raised := unlistening(t, opt).EventSource().Alarm("DHCP server 10.67.0.9").GetKind() == "foreign_server"
 		if got := found(resp, "the DHCP server 10.67.0.9").GetVerdict(); err != nil || got != want || raised != (heard > 1) {
 			t.Errorf("%d replies: got %v, %v and an alarm: %t, want %v", heard, got, err, raised, want)
 		}

@@ -11,16 +11,11 @@ import (
 	"context"
 	"time"
 
-	"port67/server/admin/alarms"
-	"port67/server/admin/api"
-	"port67/server/admin/dnsnames"
-	"port67/server/admin/events"
-	"port67/server/admin/leases"
-	"port67/server/admin/members"
 	"port67/server/admin/reservations"
 	"port67/storage"
 	"port67/storage/history"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // Cluster is the interface of the replicated cluster that the services use. Errors come from package storage.
@@ -38,7 +33,7 @@ type Cluster interface {
 	Barrier(ctx context.Context) error
 	Self() storage.NodeID
 	// Status returns this node's view of all members. It needs no quorum.
-	Status() ClusterStatus
+	Status() membership.Status
 	// Compare asks the members for the digests of their states at the newest log entry that this node has
 	// applied, and for the feature levels that their running programs support. Members that do not reach the
 	// entry within a second are omitted.
@@ -66,26 +61,6 @@ type Cluster interface {
 }
 
 // Types of the parts below internal. Their comments are at their definitions.
-type (
-	AskNode       = alarms.AskNode
-	Certificates  = members.Certificates
-	ClusterStatus = api.ClusterStatus
-	EventSource   = events.EventSource
-	Examination   = members.Examination
-	Exchanges     = alarms.Exchanges
-	Explainer     = api.Explainer
-	ForeignServer = alarms.ForeignServer
-	Impairment    = alarms.Impairment
-	LastMessages  = api.LastMessages
-	MemberStatus  = api.MemberStatus
-	NodeReport    = alarms.NodeReport
-	Recaller      = leases.Recaller
-	Restarter     = members.Restarter
-	Sources       = alarms.Sources
-	Traffic       = members.Traffic
-	ZoneCheck     = dnsnames.ZoneCheck
-)
-
 // LoadRecords adds the reservations of a table to a private state, whose View and Apply are given, and
 // returns their number. name is the file name to use in errors.
 func LoadRecords(name string, file []byte, v storage.View, apply func(storage.Command) storage.Result,

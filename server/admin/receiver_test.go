@@ -58,7 +58,7 @@ func TestReceiverInTrouble(t *testing.T) {
 			if f.GetRemedy() != c.remedy || f != nil && f.GetAlarm().GetKind() != "receiver_failing" {
 				t.Errorf("doctor says %v, want the remedy %q", f, c.remedy)
 			}
-			if alarm := server.Teller().Alarms()["receiver ipam"]; strings.Contains(alarm, why) != (c.remedy != "") {
+			if alarm := server.EventSource().Alarms()["receiver ipam"]; strings.Contains(alarm, why) != (c.remedy != "") {
 				t.Errorf("alarm %q", alarm)
 			}
 		})

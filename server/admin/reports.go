@@ -9,16 +9,14 @@ import (
 	"port67/server/admin/activity"
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
+	"port67/server/admin/events"
 	"port67/server/admin/localstore"
 	"port67/server/admin/members"
 	"port67/storage"
 )
 
 // NodeReport returns the report of this node. It calls no other node.
-func (s *Server) NodeReport() NodeReport { return s.finder.Report() }
-
-// Work is the work of a node since it started.
-type Work = activity.Work
+func (s *Server) NodeReport() alarms.NodeReport { return s.finder.Report() }
 
 // Report answers the Options.AskReport of another node.
 func (s *Server) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
@@ -36,8 +34,8 @@ func (s *Server) newMembers() *members.Service {
 	s.memory = &localstore.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.AskReport, Log: o.Log}
 	s.memory.Load()
 	return &members.Service{
-		Backend: s.backend, Finder: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
-		Explainer: o.Explainer, WayBack: o.WayBack, Continue: o.Continue, Restarter: o.Restarter,
+		Backend: s.backend, Evaluator: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
+		Explainer: o.Explainer, WayBack: o.WayBack, TakeOverFunc: o.TakeOver, Restarter: o.Restarter,
 		Certificates: o.Certificates, Site: o.Site, AskReport: o.AskReport,
 		Activity: &activity.Recorder{Cluster: o.Cluster, Measure: o.Work, Ask: o.AskReport, Memory: s.memory},
 	}
@@ -45,7 +43,7 @@ func (s *Server) newMembers() *members.Service {
 
 // Losses returns what clients would notice after the failure of each node and of each room, and the
 // impairments that follow from it. It is for metrics, so it may use reports that are some seconds old.
-func (s *Server) Losses() ([]*adminv1.Loss, []Impairment) {
+func (s *Server) Losses() ([]*adminv1.Loss, []alarms.Impairment) {
 	st := s.opt.Cluster.Status()
 	o := s.finder.Outlook(&st, alarms.FreshForAlarms)
 	return o.Losses(), o.Impairments()
@@ -64,19 +62,15 @@ func (s *Server) CountSharedAddresses() map[string]int {
 	return count
 }
 
-// Teller returns the EventSource of s.
-func (s *Server) Teller() *EventSource { return &EventSource{Events: s.newEvents(nil)} }
-
-// The kinds of an Impairment that other packages name.
-const (
-	ImpairedCommits = alarms.ImpairedCommits
-	ImpairedZone    = alarms.ImpairedZone
-)
+// EventSource returns the EventSource of s.
+func (s *Server) EventSource() *events.EventSource {
+	return &events.EventSource{Events: s.newEvents(nil)}
+}
 
 // Impairments returns the impairments of the cluster and of the local node.
-func Impairments(c Cluster, e Exchanges) []Impairment {
+func Impairments(c Cluster, e alarms.Exchanges) []alarms.Impairment {
 	return alarms.Impairments(api.Backend{Cluster: api.AuditedCluster{Cluster: c}}, e)
 }
 
 // CountImpairments counts impairments by kind. Kinds that do not occur have the count 0.
-func CountImpairments(list []Impairment) map[string]int { return alarms.CountImpairments(list) }
+func CountImpairments(list []alarms.Impairment) map[string]int { return alarms.CountImpairments(list) }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/membership"
@@ -18,7 +17,7 @@ type inRooms struct {
 	rooms []string
 }
 
-func (c inRooms) Status() admin.ClusterStatus {
+func (c inRooms) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.Members, st.LossesBearable = nil, (len(c.rooms)-1)/2
 	for i, room := range c.rooms {

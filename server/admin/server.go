@@ -24,6 +24,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/accounts"
+	"port67/server/admin/activity"
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
 	"port67/server/admin/authz"
@@ -87,13 +88,13 @@ type Options struct {
 	// Names are further DNS names of this node.
 	Names []string
 	// Certificates changes the cluster's certificates. It may be nil.
-	Certificates Certificates
+	Certificates members.Certificates
 	// Explainer explains how this node would answer a client; nil if the node serves no clients.
-	Explainer Explainer
+	Explainer api.Explainer
 	// LastMessages returns the last messages of clients that one node remembers. It may be nil.
-	LastMessages LastMessages
+	LastMessages api.LastMessages
 	// Recaller asks clients to renew; nil if the node serves no clients.
-	Recaller Recaller
+	Recaller leases.Recaller
 	// Unserved returns the interfaces on which this node should serve clients but does not, with the reasons.
 	// It may be nil.
 	Unserved func() map[string]string
@@ -102,21 +103,21 @@ type Options struct {
 	// WaitingDevices returns the devices that ask this node in vain. It may be nil.
 	WaitingDevices func() []waiting.Device
 	// AskNode returns the problems that only another node can see. It may be nil.
-	AskNode AskNode
+	AskNode alarms.AskNode
 	// AskReport returns the result of Server.Report on another node. It may be nil.
 	AskReport members.AskReport
 	// Work measures this node's work for the graphs. It may be nil.
-	Work func() Work
+	Work func() activity.Work
 	// Sources knows the relay agents and links that each node receives. It may be nil.
-	Sources Sources
-	// Continue continues the cluster with half of its voters. It may be nil.
-	Continue func(context.Context, redundancy.Wish) (redundancy.Continued, error)
+	Sources alarms.Sources
+	// TakeOver continues the cluster with half of its voters. It may be nil.
+	TakeOver func(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error)
 	// Restarter checks the installed programs, and restarts nodes. It may be nil.
-	Restarter Restarter
+	Restarter members.Restarter
 	// SeenShared returns this node's evidence of clones, which the log may lack. It may be nil.
 	SeenShared func() []storage.SharedAddress
 	// Foreign returns the other DHCP servers that this node has detected. It may be nil.
-	Foreign func() []ForeignServer
+	Foreign func() []alarms.ForeignServer
 	// Boot serves the boot files of this node. It may be nil.
 	Boot alarms.BootServer
 	// ClosedPorts holds the optional parts that cannot open their ports. If it is set, Other is such a part.
@@ -127,16 +128,16 @@ type Options struct {
 	// Omissions returns the options that did not fit into replies of this node. It may be nil.
 	Omissions func() []server.Omission
 	// Exchanges returns this node's exchange counters since it started. It may be nil.
-	Exchanges func() Exchanges
+	Exchanges func() alarms.Exchanges
 	// Traffic returns the counts of messages that this node has received since it started. It may be nil.
-	Traffic func() []Traffic
+	Traffic func() []members.Traffic
 	// Examine checks this node's machine. It may be nil.
-	Examine func() (Examination, error)
+	Examine func() (members.Examination, error)
 	// WayBack returns the commands that create a new cluster from this node's data. It may be nil.
 	WayBack func() []string
 	// CheckZone tests whether the servers of a zone accept updates that are signed with key. key is nil if the
 	// cluster does not have it. CheckZone may be nil.
-	CheckZone func(ctx context.Context, z *config.Zone, key *zone.Key) []ZoneCheck
+	CheckZone func(ctx context.Context, z *config.Zone, key *zone.Key) []dnsnames.ZoneCheck
 	// CheckKey validates a key for DNS servers without contacting them. If it is nil, only the checks of
 	// package zone apply.
 	CheckKey func(key zone.Key) error
@@ -170,7 +171,7 @@ type Server struct {
 	// followers is a semaphore that limits the running WatchEvents calls.
 	followers chan struct{}
 	backend   api.Backend
-	finder    *alarms.Finder
+	finder    *alarms.Evaluator
 	memory    *localstore.Store
 	members   *members.Service
 	sources   *reservations.Sources
@@ -207,7 +208,7 @@ func NewServer(opt Options) (*Server, error) {
 	}
 	s.backend = api.Backend{Cluster: api.AuditedCluster{Cluster: opt.Cluster}, Log: opt.Log,
 		LastMessages: opt.LastMessages}
-	s.finder = &alarms.Finder{
+	s.finder = &alarms.Evaluator{
 		Backend: s.backend, Sources: opt.Sources, AskNode: opt.AskNode, Foreign: opt.Foreign,
 		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
 		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot, Outputs: opt.Outputs,
@@ -402,7 +403,7 @@ func (s *Server) serve(ctx context.Context, group *errgroup.Group, l net.Listene
 // newEvents returns the service for events. Its streams end when stopping is closed.
 func (s *Server) newEvents(stopping <-chan struct{}) *events.Service {
 	return &events.Service{
-		Backend: s.backend, Finder: s.finder, Journal: s.opt.Cluster, Stopping: stopping, Followers: s.followers,
+		Backend: s.backend, Evaluator: s.finder, Journal: s.opt.Cluster, Stopping: stopping, Followers: s.followers,
 		Missed: s.opt.Missed, Test: s.opt.TestReceiver,
 	}
 }
@@ -418,7 +419,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	forecasts := &devices.Explanations{Backend: b, Explainer: o.Explainer}
 	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.Explainer}
 	finding := &devices.Service{
-		Backend: b, Finder: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
+		Backend: b, Evaluator: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
 		AskReport: o.AskReport, Records: s.sources.Records, Rosters: &s.rosters,
 	}
 	g := grpc.NewServer(append(first,
@@ -450,7 +451,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterDoctorServiceServer(g, &members.Doctor{Backend: b, Clusters: s.members, Subnets: networks,
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
-	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Finder: s.finder})
+	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Evaluator: s.finder})
 	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{Backend: b, Check: o.CheckZone, CheckKey: o.CheckKey})
 	adminv1.RegisterBackupServiceServer(g, &backups.Service{
 		Backend: b, Snapshots: o.Cluster, Memory: s.memory, Budget: &s.budget,

@@ -11,6 +11,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -80,7 +81,7 @@ func (s sharedSite) reports(opt admin.Options) (findings, alarms []string) {
 			findings = append(findings, f.GetText()+" → "+f.GetRemedy())
 		}
 	}
-	for subject := range unlistening(s.t, opt).Teller().Alarms() {
+	for subject := range unlistening(s.t, opt).EventSource().Alarms() {
 		if strings.HasPrefix(subject, "shared") {
 			alarms = append(alarms, subject)
 		}
@@ -123,7 +124,7 @@ func TestShared_V4_085_NamesBothMachines(t *testing.T) {
 				t.Fatalf("got %q and %q, want one finding and one alarm", findings, alarms)
 			}
 			t.Log(findings[0])
-			names := []string{tt.addr, lease.HardwareWords([]byte(tt.a.CHAddr)), lease.HardwareWords([]byte(tt.b.CHAddr))}
+			names := []string{tt.addr, lease.FormatHardware([]byte(tt.a.CHAddr)), lease.FormatHardware([]byte(tt.b.CHAddr))}
 			for _, want := range append(names, tt.remedy) {
 				if !strings.Contains(findings[0], want) {
 					t.Errorf("the finding lacks %q", want)
@@ -194,8 +195,8 @@ func TestShared_SeenByAnotherNode(t *testing.T) {
 	for i, from := range []string{"fe80::1", "fe80::2"} {
 		seen.Machines[i] = storage.Sharer{Machine: lease.Machine{Client: c.Key}, LinkLocal: netip.MustParseAddr(from)}
 	}
-	opt := admin.Options{AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
-		return admin.NodeReport{Shared: []storage.SharedAddress{seen}}, nil
+	opt := admin.Options{AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+		return alarms.NodeReport{Shared: []storage.SharedAddress{seen}}, nil
 	}}
 	if findings, alarms := s.reports(opt); len(findings) != 1 || !strings.Contains(findings[0], "fe80::1 and fe80::2") || len(alarms) != 1 {
 		t.Errorf("got %q and %q, want one finding and one alarm", findings, alarms)

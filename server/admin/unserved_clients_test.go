@@ -23,6 +23,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 const campus = `classes: [{name: phones, test: 'pkt.option(60) == "phone"'}]
@@ -88,9 +89,9 @@ func (s *relaySite) config() (c *config.Compiled) {
 	return c
 }
 
-func (*relaySite) Forget(*admin.ClusterStatus, netip.Addr) {}
+func (*relaySite) Forget(*membership.Status, netip.Addr) {}
 
-func (s *relaySite) Reports(*admin.ClusterStatus, time.Duration) map[storage.NodeID]*coverage.Report {
+func (s *relaySite) Reports(*membership.Status, time.Duration) map[storage.NodeID]*coverage.Report {
 	if s.table == nil {
 		return nil
 	}
@@ -159,7 +160,7 @@ func (s *relaySite) look() (found []*adminv1.Finding, alarms map[string]string) 
 	}
 	return slices.DeleteFunc(resp.GetFindings(), func(f *adminv1.Finding) bool {
 		return f.GetVerdict() == adminv1.Verdict_VERDICT_OK || f.GetCheck() == "versions"
-	}), run(s.t, opt).Teller().Alarms()
+	}), run(s.t, opt).EventSource().Alarms()
 }
 
 func (s *relaySite) wantQuiet(when string) {
@@ -303,7 +304,7 @@ func TestUnserved_Interface(t *testing.T) {
 	if err != nil || found(resp, "n1 does not serve clients on eth7: it is gone") == nil {
 		t.Errorf("got %v, %v, want a finding about eth7", resp, err)
 	}
-	if alarms := run(t, opt).Teller().Alarms(); !strings.Contains(alarms["interface eth7 of n1"], "it is gone") {
+	if alarms := run(t, opt).EventSource().Alarms(); !strings.Contains(alarms["interface eth7 of n1"], "it is gone") {
 		t.Errorf("got %v, want an alarm about eth7", alarms)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage"
@@ -85,7 +86,7 @@ func (s *relaySite) waitingNow() func() []waiting.Device {
 }
 
 // verdict returns the alarms, and the number of devices without an address, on which all views must agree.
-func (s rack) verdict(peer admin.AskNode) string {
+func (s rack) verdict(peer alarms.AskNode) string {
 	s.t.Helper()
 	conn := serveWith(s.t, admin.Options{
 		Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), Sources: s, AskNode: peer,
@@ -325,8 +326,8 @@ func TestVictims_OfAllNodes(t *testing.T) {
 		theirs[i].Hardware = fmt.Sprint("other", i)
 		theirs[i].Relay = netip.MustParseAddr("10.75.0.2")
 	}
-	got := s.verdict(func(context.Context, storage.NodeID) (admin.NodeReport, error) {
-		return admin.NodeReport{Waiting: theirs}, nil
+	got := s.verdict(func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+		return alarms.NodeReport{Waiting: theirs}, nil
 	})
 	if want := "10 wait, CRITICAL offers_lost"; got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -341,8 +342,8 @@ func TestVictims_OnManySmallLinks(t *testing.T) {
 		theirs = append(theirs, waiting.Device{Cause: why, Hardware: fmt.Sprint("till ", i), Weight: waiting.Resident})
 	}
 	for devices, want := range map[int]string{9: "9 wait", 10: "10 wait, CRITICAL offers_lost"} {
-		got := s.verdict(func(context.Context, storage.NodeID) (admin.NodeReport, error) {
-			return admin.NodeReport{Waiting: theirs[:devices]}, nil
+		got := s.verdict(func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+			return alarms.NodeReport{Waiting: theirs[:devices]}, nil
 		})
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)

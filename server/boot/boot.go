@@ -72,9 +72,9 @@ func Decide(v storage.View, r Request) Answer {
 	return a
 }
 
-// Alone is Decide for a source whose reservation the node serves without a quorum. Its labels may be
+// WithoutQuorum is Decide for a source whose reservation the node serves without a quorum. Its labels may be
 // outdated, so it gets no script that uses one.
-func Alone(v storage.View, r Request) Answer {
+func WithoutQuorum(v storage.View, r Request) Answer {
 	c := v.Config()
 	sub, _ := c.SubnetOf(r.From)
 	reserved, _ := sub.ReservationAt(r.From)

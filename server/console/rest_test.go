@@ -16,6 +16,7 @@ import (
 	"port67/proto/admin/v1/rest"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/alarms"
 	"port67/server/console"
 	"port67/storage"
 )
@@ -40,8 +41,8 @@ func serveCluster(t testing.TB, cluster *admintest.Cluster) *node {
 	self := n.authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Web: console.New, Explainer: cluster.Explainer(),
-		Exchanges: func() admin.Exchanges {
-			return admin.Exchanges{Ended: 9, Answered: 4, AnswerTime: 8 * time.Millisecond}
+		Exchanges: func() alarms.Exchanges {
+			return alarms.Exchanges{Ended: 9, Answered: 4, AnswerTime: 8 * time.Millisecond}
 		},
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, n.authority.Pool(), nil },
 	})

@@ -10,8 +10,8 @@ const (
 	lenMax   = 253
 )
 
-// HostnameFromLabels converts a name from DNS wire format to text. A partial name, which lacks the final empty label,
-// is also accepted (RFC 4702 §2.3).
+// HostnameFromLabels converts a name from DNS wire format to text. A partial name, which lacks the final
+// empty label, is also accepted (RFC 4702 §2.3).
 func HostnameFromLabels(b []byte) (string, bool) {
 	var parts []string
 	for len(b) > 0 && b[0] != 0 {
@@ -28,8 +28,8 @@ func HostnameFromLabels(b []byte) (string, bool) {
 	return strings.Join(parts, "."), true
 }
 
-// HostnameLabels returns name in DNS wire format. A name without a dot is partial, and gets no final empty label
-// (RFC 4704 §4.2).
+// HostnameLabels returns name in DNS wire format. A name without a dot is partial, and gets no final empty
+// label (RFC 4704 §4.2).
 func HostnameLabels(name string) []byte {
 	var out []byte
 	parts := strings.Split(strings.TrimSuffix(name, "."), ".")
@@ -46,8 +46,8 @@ func HostnameLabels(name string) []byte {
 // oddName replaces each character of a name that has no usable characters.
 const oddName = "x"
 
-// CleanHostname converts name into a valid DNS host name of ASCII letters, digits, hyphens and dots. People call
-// devices "Anna's phone" or "TV (2nd floor)" and look for them as annas-phone and tv-2nd-floor, so
+// CleanHostname converts name into a valid DNS host name of ASCII letters, digits, hyphens and dots. People
+// call devices "Anna's phone" or "TV (2nd floor)" and look for them as annas-phone and tv-2nd-floor, so
 // apostrophes are removed, and each run of other invalid characters between valid ones becomes one hyphen.
 // That includes underscores, which BIND refuses in host names. A name entirely in another script becomes one
 // x per character, which shows that the device has a name.

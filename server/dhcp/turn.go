@@ -117,9 +117,9 @@ func Arrival(view storage.View, now lease.Instant, late lease.Seconds, inTouch b
 	return now - lease.Instant(late)
 }
 
-// LastTold returns when the holder of a was last answered, as far as this node knows. kept is true if this
+// LastAcked returns when the holder of a was last answered, as far as this node knows. kept is true if this
 // node holds a for the client. The node has then just granted a, which the state may not show yet.
-func LastTold(view storage.View, a netip.Addr, kept bool, now lease.Instant) lease.Instant {
+func LastAcked(view storage.View, a netip.Addr, kept bool, now lease.Instant) lease.Instant {
 	if kept {
 		return now
 	}

@@ -64,7 +64,7 @@ func (c *chooser) bootp() Decision {
 	}
 	c.mode, c.named = storage.BOOTP, a
 	var d Decision
-	d.Answer.Result.Lease.Addr, d.Answer.Result.Told = a, lease.Infinite
+	d.Answer.Result.Lease.Addr, d.Answer.Result.AckedTime = a, lease.Infinite
 	if knows || booked && c.mayRepeat() {
 		return d
 	}
@@ -187,7 +187,7 @@ func (d *Decision) bootReply(r storage.Result) (Message, outcome.Outcome) {
 		return Message{}, outcome.RefusedUnheard
 	}
 	q, a := d.query, r.Lease.Addr
-	g, ok := d.grant(a, r.Told)
+	g, ok := d.grant(a, r.AckedTime)
 	if !ok {
 		return Message{}, outcome.Reconfigured
 	}

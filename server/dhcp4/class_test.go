@@ -211,7 +211,7 @@ func TestBind_V4_088_TheLogDeniesToo(t *testing.T) {
 	if r.Refusal != storage.Filtered || w.lease("10.67.0.120").Booked != 0 {
 		t.Errorf("refusal %d, want the client filtered", r.Refusal)
 	}
-	if _, why := Reply(&d, r, &Room{}); why != outcome.RefusedUnheard {
+	if _, why := Reply(&d, r, &Scratch{}); why != outcome.RefusedUnheard {
 		t.Errorf("told (%d), want silence: the client was judged by another configuration", why)
 	}
 	if r := w.apply(storage.Offer{Client: b.Client, Link: d.Path.Link}); r.Refusal != storage.Filtered {
@@ -235,7 +235,7 @@ func TestRequest_V4_156_P13_GuardAgainstTheHolder(t *testing.T) {
 		})
 		w.advance(1800)
 		a := w.exchange(renew, in)
-		if l := w.lease("10.67.0.120"); a.verdict() != ack || a.result.Told > 3600 || l.Booked != before.Booked {
+		if l := w.lease("10.67.0.120"); a.verdict() != ack || a.result.AckedTime > 3600 || l.Booked != before.Booked {
 			t.Errorf("P13 inside the booking: %v, booked until %d, was %d; want an ACK that raises nothing", a,
 				l.Booked, before.Booked)
 		}
@@ -304,8 +304,8 @@ func TestReply_V4_064_SettingsOfClasses(t *testing.T) {
 	if a.d.Proposal.Command != nil || a.d.Answer.Extend == nil || !slices.Equal(a.d.Answer.Extend.Classes, a.d.Classes) {
 		t.Fatalf("renewal: %v later %+v, want the booking raised for the same classes", a, a.d.Answer.Extend)
 	}
-	if r := w.apply(*a.d.Answer.Extend); r.Told != 1200 || r.Refusal != storage.Granted {
-		t.Errorf("extend: told %d refusal %d, want the 1200 s of the class", r.Told, r.Refusal)
+	if r := w.apply(*a.d.Answer.Extend); r.AckedTime != 1200 || r.Refusal != storage.Granted {
+		t.Errorf("extend: told %d refusal %d, want the 1200 s of the class", r.AckedTime, r.Refusal)
 	}
 }
 
@@ -375,9 +375,9 @@ func TestRequest_V4_155_ClassesByTheRelayOfLastTime(t *testing.T) {
 	for i, passed := range []lease.Seconds{1800, 1800, 1800} {
 		w.advance(passed)
 		a := w.exchange(renew, in)
-		if a.verdict() != ack || a.msg.File != "phone.bin" || a.result.Told != 3600 {
+		if a.verdict() != ack || a.msg.File != "phone.bin" || a.result.AckedTime != 3600 {
 			t.Fatalf("V4-155 renewal %d: %v with file %q, told %d; want a full ACK of the class", i, a, a.msg.File,
-				a.result.Told)
+				a.result.AckedTime)
 		}
 		if a.d.Answer.Extend != nil {
 			w.must(*a.d.Answer.Extend)

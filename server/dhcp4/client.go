@@ -260,7 +260,7 @@ func (s *Sender) identity() config.ClientIdentity {
 	if s.class != "" {
 		classes = append(slices.Clip(classes), s.class)
 	}
-	return s.Config.Shown(s.Key, s.keys[len(s.keys)-1], relayInfo, classes)
+	return s.Config.IdentityOf(s.Key, s.keys[len(s.keys)-1], relayInfo, classes)
 }
 
 // addrOf reads an address of four octets.

@@ -45,8 +45,8 @@ func TestCluster_HA_017_TwoNodesAskedTheSame(t *testing.T) {
 	one := w.exchange(q, heard("", ""))
 	w.as(n2, func() {
 		two := w.exchange(q, heard("", ""))
-		if two.msg.YIAddr != one.msg.YIAddr || two.result.Told != one.result.Told {
-			t.Errorf("n1: %v for %d s, n2: %v for %d s", one, one.result.Told, two, two.result.Told)
+		if two.msg.YIAddr != one.msg.YIAddr || two.result.AckedTime != one.result.AckedTime {
+			t.Errorf("n1: %v for %d s, n2: %v for %d s", one, one.result.AckedTime, two, two.result.AckedTime)
 		}
 	})
 }
@@ -209,7 +209,7 @@ func (w *world) stale(q *Query, in *dhcp.Ingress, change func(*world)) answer {
 		return a
 	}
 	a.result = w.apply(a.d.Proposal.Command)
-	a.msg, a.why = Reply(&a.d, a.result, &Room{})
+	a.msg, a.why = Reply(&a.d, a.result, &Scratch{})
 	return a
 }
 

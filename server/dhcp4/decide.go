@@ -17,8 +17,8 @@ import (
 // hopsMax is the maximum number of relay agents that a message may have passed.
 const hopsMax = 16
 
-// Self holds what the deciding node knows in addition to the replicated state.
-type Self struct {
+// NodeFacts holds what the deciding node knows in addition to the replicated state.
+type NodeFacts struct {
 	Node storage.NodeID
 	// Exchange identifies the message among the nodes.
 	Exchange dhcp.Exchange
@@ -40,8 +40,9 @@ type Self struct {
 	OnlyCopy bool
 	// CannotBoot is true if this node cannot deliver its boot files.
 	CannotBoot bool
-	// Alone is set if the view is that of this copy, from which a node without a quorum serves reservations.
-	Alone *noquorum.Copy
+	// NoQuorumCopy is set if the view is that of this copy, from which a node without a quorum serves
+	// reservations.
+	NoQuorumCopy *noquorum.Copy
 	// Trace records how the decision and the reply were made. It may be nil.
 	Trace  *Trace
 	Offers dhcp.Offers
@@ -69,7 +70,7 @@ type Classes interface {
 //
 // Decide cannot fail: for a message that gets no answer, it sets Silence. The Decision refers to q and in
 // until Reply has been called.
-func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *Self) Decision {
+func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *NodeFacts) Decision {
 	view = self.Trace.begin(view, self.Waited)
 	key, identified := q.ClientKey()
 	switch {
@@ -86,7 +87,7 @@ func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *Self) Decision 
 	c := chooser{view: view, self: self, Sender: Sender{
 		Key: key, Holder: key, Private: private(q, in), Config: view.Config(),
 		query: q, ingress: in, trace: self.Trace, revision: view.Revision(), keys: q.keys(key),
-		unlabelled: self.Alone != nil,
+		unlabelled: self.NoQuorumCopy != nil,
 	}}
 	if q.renewable() {
 		secret := ForceRenewSecret(view.Secret(ForceRenewPurpose))
@@ -114,7 +115,7 @@ func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *Self) Decision 
 type chooser struct {
 	Sender
 	view storage.View
-	self *Self
+	self *NodeFacts
 	near [4]*config.CompiledSubnet // storage for the client's candidate subnets
 	// keepsName is set if a renewal is answered without the change of name that it requests.
 	keepsName bool

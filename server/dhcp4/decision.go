@@ -64,8 +64,9 @@ type Answer struct {
 	Hold, Firm bool
 	// Booked is true if Result is the remaining booking of a client that boots while the log is unavailable.
 	Booked bool
-	// Alone is true if Result is a reserved address that is served without a quorum. Booked is then true, too.
-	Alone bool
+	// WithoutQuorum is true if Result is a reserved address that is served without a quorum. Booked is then
+	// true, too.
+	WithoutQuorum bool
 	// Extend extends the booking of a renewal after the answer. It is nil if that is not needed.
 	Extend *storage.Extend
 	// Instead is the content of an OFFER without an address. settings are the settings for that OFFER.
@@ -73,7 +74,7 @@ type Answer struct {
 	settings *config.Effective
 	// use is the utilization of the address's pool, if it affects the lease time.
 	use config.Permille
-	// afterBOOTP limits the rest of a lease in Result.Told to the usual lease time.
+	// afterBOOTP limits the rest of a lease in Result.AckedTime to the usual lease time.
 	afterBOOTP bool
 	// shortened is true if a node without a quorum gives less than the client's lease time.
 	shortened bool

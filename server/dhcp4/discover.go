@@ -58,8 +58,8 @@ func (c *chooser) discover() Decision {
 	if lease.Seconds(c.query.secs()) < minSecs {
 		return noAnswer(outcome.TooEarly)
 	}
-	if c.self.Alone != nil {
-		return c.alone(OfferMsg, minSecs)
+	if c.self.NoQuorumCopy != nil {
+		return c.withoutQuorum(OfferMsg, minSecs)
 	} else if !c.self.InTouch {
 		return c.offerBooked(minSecs)
 	}
@@ -93,7 +93,7 @@ func (c *chooser) discover() Decision {
 	// would give all but the first an address that may be on offer to another client.
 	d.Answer.Hold, d.Answer.Result.Lease.Addr = true, a
 	if ours {
-		d.Answer.Firm, d.Answer.Result.Told = c.firm(a)
+		d.Answer.Firm, d.Answer.Result.AckedTime = c.firm(a)
 		d.Answer.afterBOOTP = d.Answer.Firm && c.followsBOOTP(a)
 	} else {
 		d.Proposal.Command = storage.Offer{Client: client, Link: c.Path.Link, Wish: a, Asked: asked}

@@ -266,7 +266,7 @@ func TestDiscover_V4_105_ExhaustedWithoutACommand(t *testing.T) {
 
 func TestDiscover_NoConfig(t *testing.T) {
 	w := &world{t: t, state: storage.New(), now: lease.Genesis}
-	w.self = Self{Node: n1, InTouch: true, Offers: w, Peers: w}
+	w.self = NodeFacts{Node: n1, InTouch: true, Offers: w, Peers: w}
 	if a := w.exchange(query(Discover, 1), heard("", "")); a.why != outcome.NoConfig {
 		t.Errorf("got %v, want silence", a)
 	}

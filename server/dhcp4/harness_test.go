@@ -85,7 +85,7 @@ type world struct {
 	state *storage.State
 	index uint64
 	now   lease.Instant
-	self  Self
+	self  NodeFacts
 	held  map[lease.Key]dhcp.Offer
 	// unanswered and deaf are the results of the Ears methods.
 	unanswered bool
@@ -104,7 +104,7 @@ func newWorldAt(t *testing.T, level uint32, c *config.Config) *world {
 	t.Helper()
 	w := &world{t: t, state: storage.New(), now: lease.Genesis, held: map[lease.Key]dhcp.Offer{},
 		deaf: map[storage.NodeID]bool{}}
-	w.self = Self{Node: n1, Anchored: true, InTouch: true, Offers: w, Peers: w}
+	w.self = NodeFacts{Node: n1, Anchored: true, InTouch: true, Offers: w, Peers: w}
 	w.must(storage.Found{ClusterID: "test", Node: storage.Node{ID: n1, Name: "n1",
 		Addresses: []netip.Addr{addrN1}, Level: level}})
 	w.must(storage.PutNode{Node: storage.Node{ID: n2, Name: "n2", Addresses: []netip.Addr{addrN2}, Level: level}})
@@ -209,7 +209,7 @@ func (w *world) exchange(q *Query, in *dhcp.Ingress) answer {
 	if a.d.Answer.Hold {
 		w.held[a.d.Holder] = a.d.Offer(a.d.Answer.Result.Lease.Addr)
 	}
-	if a.msg, a.why = Reply(&a.d, a.result, &Room{}); a.why == 0 && a.msg.Type != 0 {
+	if a.msg, a.why = Reply(&a.d, a.result, &Scratch{}); a.why == 0 && a.msg.Type != 0 {
 		a.dest = Destination(q, &a.msg, in)
 	}
 	return a

@@ -22,11 +22,11 @@ const (
 // leaveToOthers adapts the decision of a node without a quorum, so that the client reaches the other nodes if
 // they serve (design/cut-off.md#dhcp).
 func (c *chooser) leaveToOthers(d *Decision) {
-	if c.self.InTouch || d.Reply != ACK || d.Proposal.Command != nil || d.Answer.Result.Told == 0 {
+	if c.self.InTouch || d.Reply != ACK || d.Proposal.Command != nil || d.Answer.Result.AckedTime == 0 {
 		return
 	}
 	usual := c.settingsFor(c.named).LeaseTimeAt(c.query.asked(), c.use(c.named))
-	d.Answer.shortened = d.Answer.Result.Told < usual
+	d.Answer.shortened = d.Answer.Result.AckedTime < usual
 	if c.holdsBack(&d.Answer, usual) {
 		*d = noAnswer(outcome.OutOfTouch)
 	}
@@ -37,14 +37,14 @@ func (c *chooser) leaveToOthers(d *Decision) {
 // A short rest of a booking ends about when the client's lease ends anyway. A lease under without-quorum adds
 // time, so the client must be able to get it later if the sign is wrong.
 func (c *chooser) holdsBack(a *Answer, usual lease.Seconds) bool {
-	short := a.Alone || a.Booked && a.Result.Told <= usual/2
+	short := a.WithoutQuorum || a.Booked && a.Result.AckedTime <= usual/2
 	f := c.ownFacts()
 	if !short || !f.ServedElsewhere() {
 		return false
 	}
 	switch c.mode {
 	case storage.Renewing:
-		return !a.Alone || a.Result.Told >= rebindableMin
+		return !a.WithoutQuorum || a.Result.AckedTime >= rebindableMin
 	case storage.Rebinding:
 		f.Trying = 0 // Most clients count from their first renewal.
 		rebindsFor := c.afterT2(usual)

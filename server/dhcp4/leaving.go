@@ -95,7 +95,7 @@ func (c *chooser) release() Decision {
 func (c *chooser) leaving(a netip.Addr) (heard, knew lease.Instant) {
 	now := dhcp.Present(c.view, c.self.Upper, c.self.Anchored)
 	heard = dhcp.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
-	return heard, dhcp.LastTold(c.view, a, c.onHold(a), now)
+	return heard, dhcp.LastAcked(c.view, a, c.onHold(a), now)
 }
 
 // inform answers a client that got its address by other means with options but no lease (RFC 2131 §4.3.5,

@@ -8,13 +8,13 @@ import (
 	"port67/storage/lease"
 )
 
-// alone decides about a DISCOVER or a REQUEST from Self.Alone. A reserved device gets its address, and every
-// other message gets no answer, not even a NAK (design/alone.md).
-func (c *chooser) alone(reply MessageType, minSecs lease.Seconds) Decision {
+// withoutQuorum decides about a DISCOVER or a REQUEST from Self.Alone. A reserved device gets its address,
+// and every other message gets no answer, not even a NAK (design/alone.md).
+func (c *chooser) withoutQuorum(reply MessageType, minSecs lease.Seconds) Decision {
 	client := c.client()
-	l, ok := c.self.Alone.Grant(&client, c.Path.Link, c.query.asked())
+	l, ok := c.self.NoQuorumCopy.Grant(&client, c.Path.Link, c.query.asked())
 	switch {
-	case !ok && c.self.Alone.IsNew(&client, c.Path.Link):
+	case !ok && c.self.NoQuorumCopy.IsNew(&client, c.Path.Link):
 		return noAnswer(outcome.NewIdentity)
 	case !ok, reply == ACK && (l.Addr != c.named || c.choseAnother()), c.needsLabels(l.Addr),
 		reply == OfferMsg && c.premature(minSecs) && c.self.Trace == nil: // explain shows the second DISCOVER.
@@ -25,8 +25,8 @@ func (c *chooser) alone(reply MessageType, minSecs lease.Seconds) Decision {
 	if instead, settings := c.without(l.Addr); instead != 0 && reply == OfferMsg { // V4-105
 		return Decision{Reply: OfferMsg, Answer: Answer{Instead: instead, settings: settings}}
 	}
-	d := Decision{Reply: reply, Answer: Answer{Booked: true, Alone: true}}
-	d.Answer.Result.Lease, d.Answer.Result.Told = l, l.Told
+	d := Decision{Reply: reply, Answer: Answer{Booked: true, WithoutQuorum: true}}
+	d.Answer.Result.Lease, d.Answer.Result.AckedTime = l, l.AckedTime
 	return d
 }
 

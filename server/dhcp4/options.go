@@ -17,8 +17,8 @@ const (
 	rankUnrequested uint16 = 1000
 )
 
-// Room is reusable memory for building the options of replies.
-type Room struct {
+// Scratch is reusable memory for building the options of replies.
+type Scratch struct {
 	list   []ReplyOption
 	octets []byte // of short values
 }
@@ -27,7 +27,7 @@ type Room struct {
 type builder struct {
 	d    *Decision
 	g    grant
-	room *Room
+	room *Scratch
 	list []ReplyOption
 	have [256]bool
 }
@@ -36,7 +36,7 @@ type builder struct {
 // time and timers come first (V4-038, V4-051). The requested options follow in the client's order (V4-040),
 // with the subnet mask always present (V4-062) and before the routers (V4-039). Last come the options that
 // are always sent (V4-063) and those that are echoed.
-func (d *Decision) options(m *Message, g *grant, room *Room) []ReplyOption {
+func (d *Decision) options(m *Message, g *grant, room *Scratch) []ReplyOption {
 	b := builder{d: d, g: *g, room: room}
 	b.list, b.room.octets = slices.Grow(b.room.list[:0], 16), slices.Grow(b.room.octets[:0], 32)
 	b.put(optMessageType, RankKeep, b.short(byte(m.Type)))

@@ -9,13 +9,13 @@
 //	query.go client.go               a client's message, and what it says of the client
 //	link.go relay.go                 the client's link, and whether its relay agent is trusted
 //	responder.go                     which node answers first
-//	noquorum.go                         the answers of a node that has no quorum
+//	noquorum.go                      the answers of a node that has no quorum
 //	holdback.go                      the short answers that a node without a quorum leaves to others
 //	discover.go without.go           which address is offered, or what is sent instead
 //	request.go deny.go               REQUEST, and when a client gets a NAK
 //	leaving.go                       DECLINE, RELEASE and INFORM
 //	bootp.go                         BOOTP requests and replies
-//	forcerenew.go  DHCPFORCERENEW, and its authentication
+//	forcerenew.go                    DHCPFORCERENEW, and its authentication
 //	reply.go message.go              the reply and its fields
 //	options.go fqdn.go effective.go  its options, and the settings that they come from
 //	template.go                      the values for its templates

@@ -41,7 +41,7 @@ func TestOverLimit_P13_SilenceAndDenial(t *testing.T) {
 	}
 	wantOption(t, &a.msg, optMessage, []byte("address limit reached for this line or device class"))
 	offer := Decision{Sender: Sender{query: query(Discover, 2)}, Reply: OfferMsg}
-	if _, why := Reply(&offer, storage.Result{Refusal: storage.OverLimit}, &Room{}); why != outcome.OverLimit {
+	if _, why := Reply(&offer, storage.Result{Refusal: storage.OverLimit}, &Scratch{}); why != outcome.OverLimit {
 		t.Errorf("an Offer that the log refused: %d, want silence", why)
 	}
 	if a = w.exchange(behind(query(Discover, 1)), in); a.msg.Type != OfferMsg || a.msg.YIAddr != ip("10.68.0.101") {
@@ -70,7 +70,7 @@ func TestOverLimit_BOOTP(t *testing.T) {
 		t.Errorf("BOOTREQUEST: %v, want silence without a command", a)
 	}
 	d := Decision{Sender: Sender{mode: storage.BOOTP}}
-	if _, why := Reply(&d, storage.Result{Refusal: storage.OverLimit}, &Room{}); why != outcome.OverLimit {
+	if _, why := Reply(&d, storage.Result{Refusal: storage.OverLimit}, &Scratch{}); why != outcome.OverLimit {
 		t.Errorf("refused by the log: %d, want silence", why)
 	}
 }

@@ -78,10 +78,10 @@ func TestDiscover_V4_111_RapidCommit(t *testing.T) {
 				return
 			}
 			l := w.lease(a.msg.YIAddr.String())
-			if l.Status != lease.Bound || l.Client != a.d.Key || l.Told != a.result.Told {
+			if l.Status != lease.Bound || l.Client != a.d.Key || l.AckedTime != a.result.AckedTime {
 				t.Errorf("lease %+v, want one of the client that is bound for what it was told", l)
 			}
-			wantOption(t, &a.msg, optLeaseTime, seconds(a.result.Told))
+			wantOption(t, &a.msg, optLeaseTime, seconds(a.result.AckedTime))
 			if a.d.Drop == false || a.d.Proposal.Stranger != (c.addr != "10.67.0.120") {
 				t.Errorf("drop %v, stranger %v", a.d.Drop, a.d.Proposal.Stranger)
 			}
@@ -103,7 +103,7 @@ func TestDiscover_V4_111_OneBinding(t *testing.T) {
 	second := w.decide(rapidly(1, with(optRequestedAddress, "10.67.0.160")), heard("", ""))
 	for _, d := range []Decision{first, second} {
 		r := w.apply(d.Proposal.Command)
-		m, why := Reply(&d, r, &Room{})
+		m, why := Reply(&d, r, &Scratch{})
 		if why != 0 || m.Type != ACK || m.YIAddr != ip("10.67.0.150") {
 			t.Errorf("got %v of %v, silent(%d), want an ACK of 10.67.0.150 from both", m.Type, m.YIAddr, why)
 		}
@@ -120,12 +120,12 @@ func TestDiscover_V4_111_Refused(t *testing.T) {
 	w.reconfigure(quick)
 	d := w.decide(rapidly(1), heard("", ""))
 	for _, r := range []storage.Refusal{storage.Exhausted, storage.TooMany, storage.Filtered, storage.InUse} {
-		if m, why := Reply(&d, storage.Result{Refusal: r, Known: true, Authoritative: true}, &Room{}); why == 0 {
+		if m, why := Reply(&d, storage.Result{Refusal: r, Known: true, Authoritative: true}, &Scratch{}); why == 0 {
 			t.Errorf("refusal %d: got %v, want silence", r, m.Type)
 		}
 	}
 	d.WithoutRapidCommit()
-	m, why := Reply(&d, d.Answer.Result, &Room{})
+	m, why := Reply(&d, d.Answer.Result, &Scratch{})
 	if why != 0 || m.Type != OfferMsg || d.Proposal.Command != nil || m.option(optRapidCommit) != nil {
 		t.Errorf("slowly: got %v with %v, want an OFFER that is held here", m.Type, m.codes())
 	}

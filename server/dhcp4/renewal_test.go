@@ -22,8 +22,8 @@ func TestRenewal_InsideTheBookingWithoutTheLog(t *testing.T) {
 	w, q, in := renewalScene(t)
 	w.advance(1800)
 	a := w.exchange(q, in)
-	if a.verdict() != ack || a.d.Proposal.Command != nil || a.result.Told != 3600 {
-		t.Fatalf("got %v told %d, want an ACK of 3600 s from this node alone", a, a.result.Told)
+	if a.verdict() != ack || a.d.Proposal.Command != nil || a.result.AckedTime != 3600 {
+		t.Fatalf("got %v told %d, want an ACK of 3600 s from this node alone", a, a.result.AckedTime)
 	}
 	wantOption(t, &a.msg, optLeaseTime, seconds(3600))
 	w.advance(600) // 4800 s are left, less than one and a half lease times.
@@ -40,7 +40,7 @@ func TestRenewal_AfterAnOutageHasAnEvent(t *testing.T) {
 	w.advance(60)
 	w.must(storage.Checkpoint{Wall: 90_000})
 	a := w.exchange(q, in)
-	if e := a.d.Answer.Extend; a.d.Proposal.Command != nil || a.result.Told != 3600 || e == nil || !e.OnlyEvent {
+	if e := a.d.Answer.Extend; a.d.Proposal.Command != nil || a.result.AckedTime != 3600 || e == nil || !e.OnlyEvent {
 		t.Errorf("got %v later %+v, want the usual ACK, and an event", a, e)
 	}
 }
@@ -50,8 +50,8 @@ func TestRenewal_P1_NeverMoreThanIsBooked(t *testing.T) {
 	w.advance(4500)
 	a := w.exchange(q, in)
 	left := w.self.Upper.Until(w.lease("10.67.0.120").Booked)
-	if a.verdict() != ack || a.d.Proposal.Command == nil && a.result.Told > left {
-		t.Errorf("got %v told %d with %d s left", a, a.result.Told, left)
+	if a.verdict() != ack || a.d.Proposal.Command == nil && a.result.AckedTime > left {
+		t.Errorf("got %v told %d with %d s left", a, a.result.AckedTime, left)
 	}
 }
 
@@ -60,8 +60,8 @@ func TestRenewal_HA_012_AFollowerAsksTheLog(t *testing.T) {
 	w, q, in := renewalScene(t)
 	w.self.Leader = "another node"
 	w.advance(6000)
-	if a := w.exchange(q, in); a.verdict() != ack || a.result.Told != 3600 {
-		t.Errorf("got %v told %d, want an ACK of 3600 s", a, a.result.Told)
+	if a := w.exchange(q, in); a.verdict() != ack || a.result.AckedTime != 3600 {
+		t.Errorf("got %v told %d, want an ACK of 3600 s", a, a.result.AckedTime)
 	}
 }
 
@@ -87,10 +87,10 @@ func TestRenewal_HA_012_WithoutAQuorum(t *testing.T) {
 			if !c.fallback {
 				return
 			}
-			m, why := Reply(&d, d.Answer.Result, &Room{})
+			m, why := Reply(&d, d.Answer.Result, &Scratch{})
 			left := w.self.Upper.Until(w.lease("10.67.0.120").Booked)
-			if why != 0 || m.Type != ACK || d.Answer.Result.Told != left {
-				t.Errorf("told %d (%s, %d), want the %d s that are left", d.Answer.Result.Told, kinds[m.Type], why,
+			if why != 0 || m.Type != ACK || d.Answer.Result.AckedTime != left {
+				t.Errorf("told %d (%s, %d), want the %d s that are left", d.Answer.Result.AckedTime, kinds[m.Type], why,
 					left)
 			}
 		})
@@ -130,13 +130,13 @@ func TestRenewal_P13_NoDenialFromOwnKnowledge(t *testing.T) {
 		if b, ok := d.Proposal.Command.(storage.Bind); !ok || b.Link != link67 {
 			t.Errorf("HA-015 V4-149 mode %d: decision %+v, want a Bind", d.mode, d)
 		}
-		if _, why := Reply(&d, storage.Result{Refusal: storage.HolderWaits}, &Room{}); why != outcome.HolderWaits {
+		if _, why := Reply(&d, storage.Result{Refusal: storage.HolderWaits}, &Scratch{}); why != outcome.HolderWaits {
 			t.Errorf("mode %d: the last holder hears %d, want silence", d.mode, why)
 		}
 		for _, r := range []storage.Refusal{storage.RateLimited, storage.Internal, storage.NoSuchLink,
 			storage.Exhausted} {
 			if m, why := Reply(&d, storage.Result{Refusal: r, Known: true,
-				Authoritative: true, Revision: d.revision}, &Room{}); why == 0 {
+				Authoritative: true, Revision: d.revision}, &Scratch{}); why == 0 {
 				t.Errorf("mode %d refusal %d: client hears %s, want silence", d.mode, r, kinds[m.Type])
 			}
 		}

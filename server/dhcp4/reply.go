@@ -33,13 +33,13 @@ const (
 // Options follow the client's parameter request list (RFC 2132 §9.8). The client identifier is echoed
 // (RFC 6842 §3), and the relay agent information is echoed unchanged as the last option (RFC 3046 §2.1,
 // §2.2).
-func Reply(d *Decision, r storage.Result, room *Room) (Message, outcome.Outcome) {
+func Reply(d *Decision, r storage.Result, room *Scratch) (Message, outcome.Outcome) {
 	m, why := d.reply(r, room)
 	d.trace.replied(r, &m, why)
 	return m, why
 }
 
-func (d *Decision) reply(r storage.Result, room *Room) (Message, outcome.Outcome) {
+func (d *Decision) reply(r storage.Result, room *Scratch) (Message, outcome.Outcome) {
 	switch {
 	case d.mode == storage.BOOTP:
 		return d.bootReply(r)
@@ -58,7 +58,7 @@ func (d *Decision) reply(r storage.Result, room *Room) (Message, outcome.Outcome
 	if d.query.Type == Inform && !a.IsValid() {
 		a = d.place.subnet.Prefix.Addr() // V4-193: giaddr itself may be in no subnet.
 	}
-	g, ok := d.grant(a, r.Told)
+	g, ok := d.grant(a, r.AckedTime)
 	if !ok {
 		return Message{}, outcome.Reconfigured
 	}
@@ -107,7 +107,7 @@ func (d *Decision) grant(a netip.Addr, told lease.Seconds) (grant, bool) {
 	g.Effective = d.Config.EffectiveFor(s, pool, g.reservation, d.Classes)
 	d.fill(&g, a)
 	if d.Reply == OfferMsg && !d.Answer.Booked {
-		left := d.Answer.Result.Told
+		left := d.Answer.Result.AckedTime
 		if d.Answer.afterBOOTP {
 			left = min(left, g.LeaseTimeAt(0, d.Answer.use))
 		}
@@ -122,7 +122,7 @@ func (d *Decision) grant(a netip.Addr, told lease.Seconds) (grant, bool) {
 // expiry is to be kept (V4-071).
 func (g *grant) offered(asked, left lease.Seconds, use config.Permille) lease.Seconds {
 	left = min(left, g.LeaseTimeAt(lease.Infinite, use))
-	if g.KeepExpiry && asked == 0 && left >= storage.PromiseMin {
+	if g.KeepExpiry && asked == 0 && left >= storage.LeaseTimeMin {
 		return left
 	}
 	return g.LeaseTimeAt(asked, use)

@@ -332,7 +332,7 @@ func TestReply_V4_060_AskedForAThousandTimes(t *testing.T) {
 		w := newWorld(t, testConfig())
 		d := w.decide(query(Discover, 1, with(optParameterList, bytes.Repeat([]byte{optBroadcast}, times))), heard("", ""))
 		return testing.AllocsPerRun(10, func() {
-			if m, why := Reply(&d, d.Answer.Result, &Room{}); why != 0 || m.option(optBroadcast) == nil {
+			if m, why := Reply(&d, d.Answer.Result, &Scratch{}); why != 0 || m.option(optBroadcast) == nil {
 				t.Fatalf("no OFFER with option 28: %d", why)
 			}
 		})
@@ -452,7 +452,7 @@ func TestReply_ConfigChangedMeanwhile(t *testing.T) {
 	d := w.decide(query(Request, 1, with(optServerID, addrN1), with(optRequestedAddress, "10.67.0.120")),
 		heard("", ""))
 	if m, why := Reply(&d, storage.Result{Lease: lease.Lease{Addr: ip("10.99.0.1")},
-		Told: 3600}, &Room{}); why != outcome.Reconfigured {
+		AckedTime: 3600}, &Scratch{}); why != outcome.Reconfigured {
 		t.Errorf("address of no subnet: %s %d, want silence", kinds[m.Type], why)
 	}
 }

@@ -48,8 +48,8 @@ func (c *chooser) request() Decision {
 	if o := c.identify(); o != 0 {
 		return noAnswer(o)
 	}
-	if c.self.Alone != nil {
-		return c.alone(ACK, 0)
+	if c.self.NoQuorumCopy != nil {
+		return c.withoutQuorum(ACK, 0)
 	} else if c.waits() {
 		return Decision{}
 	}
@@ -69,7 +69,7 @@ func (c *chooser) request() Decision {
 	if enough && !c.renames(&client) {
 		return Decision{Reply: ACK, Answer: answer}
 	}
-	fallback := enough || answer.Result.Told >= storage.PromiseMin
+	fallback := enough || answer.Result.AckedTime >= storage.LeaseTimeMin
 	if fallback && !c.self.InTouch { // A proposal would only delay the answer.
 		answer.Booked = true
 		return Decision{Reply: ACK, Answer: answer}
@@ -236,9 +236,9 @@ func (c *chooser) renewal(client *storage.Client) (answer Answer, enough bool) {
 	} else {
 		told, extend, enough, remaining = c.view.Renewal(c.named, 0, client, c.query.asked(), c.self.Upper)
 	}
-	answer.Result.Lease.Addr, answer.Result.Told = c.named, told
+	answer.Result.Lease.Addr, answer.Result.AckedTime = c.named, told
 	if !enough {
-		answer.Result.Told = remaining
+		answer.Result.AckedTime = remaining
 		return answer, false
 	}
 	extend = extend || c.news()

@@ -263,8 +263,8 @@ func TestRequest_V4_156_PoolRemoved(t *testing.T) {
 	})
 	before := w.lease("10.67.0.120").Booked
 	a := w.exchange(query(Request, 1).from("", "10.67.0.120"), heard("10.67.0.120", "10.67.0.2"))
-	if a.verdict() != ack || a.result.Told > w.now.Until(before) {
-		t.Errorf("got %v told %d, want an ACK for no longer than was promised", a, a.result.Told)
+	if a.verdict() != ack || a.result.AckedTime > w.now.Until(before) {
+		t.Errorf("got %v told %d, want an ACK for no longer than was promised", a, a.result.AckedTime)
 	}
 	if after := w.lease("10.67.0.120").Booked; after != before {
 		t.Errorf("booked until %d, want %d: a removed pool promises nothing new", after, before)

@@ -22,7 +22,7 @@ func (c *chooser) renewedTime() lease.Seconds {
 		return 0
 	}
 	if l, ok := c.view.Lease(c.query.CIAddr); ok {
-		return l.Told
+		return l.AckedTime
 	}
 	return 0
 }

@@ -51,7 +51,7 @@ type Granted struct {
 	Subnet      *config.CompiledSubnet
 	Pool        *config.CompiledPool        // nil outside of all pools
 	Reservation *config.CompiledReservation // nil for a client without one
-	Told        lease.Seconds
+	AckedTime   lease.Seconds
 }
 
 // begin resets the trace, keeping Ahead if the node has waited, and returns a view that records searches in
@@ -115,7 +115,7 @@ func (t *Trace) decided(c *chooser, d *Decision) {
 func (t *Trace) granted(g *grant, pool *config.CompiledPool) {
 	if t != nil {
 		t.Effective = g.Effective
-		t.Granted = Granted{Subnet: g.subnet, Pool: pool, Reservation: g.reservation, Told: g.told}
+		t.Granted = Granted{Subnet: g.subnet, Pool: pool, Reservation: g.reservation, AckedTime: g.told}
 	}
 }
 

@@ -14,8 +14,9 @@ import (
 	"port67/storage/lease"
 )
 
-// Self holds what the deciding node knows in addition to the replicated state. See dhcp4.Self for the fields.
-type Self struct {
+// NodeFacts holds what the deciding node knows in addition to the replicated state. See dhcp4.NodeFacts for
+// the fields.
+type NodeFacts struct {
 	Node     storage.NodeID
 	Exchange dhcp.Exchange
 	Upper    lease.Instant
@@ -47,7 +48,7 @@ type Classes interface {
 //
 // Each IA of the message is answered separately. DHCPv6 has no NAK: a client that cannot have the addresses
 // that it names gets others, and lifetimes of 0 for those it cannot keep.
-func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *Self) Decision {
+func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *NodeFacts) Decision {
 	c := chooser{view: view, self: self, Sender: Sender{
 		Config: view.Config(), query: q, ingress: in, revision: view.Revision(),
 		Private: private(q, in),
@@ -82,7 +83,7 @@ func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *Self) Decision 
 type chooser struct {
 	Sender
 	view storage.View
-	self *Self
+	self *NodeFacts
 	// keepsName is set if a renewal does not go through the log for the change of name that it requests.
 	keepsName bool
 }
@@ -204,7 +205,7 @@ func (s *Sender) reservation() (*config.CompiledReservation, bool) {
 		hardware = lease.HardwareKey(s.htype, []byte(s.hardware))
 	}
 	key := lease.AddressesKey(0, s.query.ClientID)
-	id := s.Config.Shown(key, hardware, s.relayInfo, s.Classes)
+	id := s.Config.IdentityOf(key, hardware, s.relayInfo, s.Classes)
 	return s.link.ReservationFor(&id)
 }
 

@@ -107,9 +107,9 @@ func (s *Sender) Offer(l *lease.Lease) dhcp.Offer {
 	}
 }
 
-// Told returns the IA's part of r, the result of the whole Command. If the cluster was not asked, it returns
-// this node's own Results.
-func (a *Answer) Told(r *storage.Result) []storage.Result {
+// PartOf returns the IA's part of r, the result of the whole Command. If the cluster was not asked, it
+// returns this node's own Results.
+func (a *Answer) PartOf(r *storage.Result) []storage.Result {
 	switch {
 	case r == nil || len(a.commands) == 0:
 		return a.Results
@@ -125,7 +125,7 @@ func (d *Decision) propose() {
 	all := make([]storage.Command, 0, len(d.IAs))
 	for i := range d.IAs {
 		a := &d.IAs[i]
-		if len(all)+len(a.commands) > storage.JointMost {
+		if len(all)+len(a.commands) > storage.BatchCommandsMax {
 			a.commands, a.named, a.creates = nil, nil, true
 			a.Results = []storage.Result{{Refusal: storage.TooMany}}
 		}

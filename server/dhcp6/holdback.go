@@ -27,6 +27,6 @@ func (c *chooser) holdsBack(d *Decision, f *turn.Facts) bool {
 // short reports whether an IA gets a lease with at most half of its lease time.
 func (c *chooser) short(a Answer) bool {
 	return slices.ContainsFunc(a.Results, func(r storage.Result) bool {
-		return r.Refusal == storage.Granted && r.Told <= c.settings(r.Lease.Addr).LeaseTime(0)/2
+		return r.Refusal == storage.Granted && r.AckedTime <= c.settings(r.Lease.Addr).LeaseTime(0)/2
 	})
 }

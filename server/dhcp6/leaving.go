@@ -118,7 +118,7 @@ func (c *chooser) dependsOnOptions(open func(classes []string) bool) bool {
 // lost reports whether r, the result of a CONFIRM, says that the client no longer has one of its addresses.
 func (d *Decision) lost(r *storage.Result) bool {
 	for i := range d.IAs {
-		for _, told := range d.IAs[i].Told(r) {
+		for _, told := range d.IAs[i].PartOf(r) {
 			switch told.Refusal {
 			case storage.InUse, storage.Reserved, storage.UnknownClient, storage.NotYours, storage.Moved,
 				storage.NotInPool:
@@ -142,7 +142,7 @@ func (c *chooser) leave() Decision {
 		}
 		for _, l := range a.ia.Leases[:min(len(a.ia.Leases), namedMost)] {
 			to, offered, held := c.self.Offers.To(l.Addr)
-			knew := dhcp.LastTold(c.view, l.Addr, held && to == a.Key, now)
+			knew := dhcp.LastAcked(c.view, l.Addr, held && to == a.Key, now)
 			if c.query.Type == Decline {
 				a.commands = append(a.commands, storage.Decline{
 					Addr: l.Addr, Key: a.Key, Held: held && offered.Transaction.Key == c.Key,

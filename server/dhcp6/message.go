@@ -5,12 +5,12 @@
 // Decide makes a Decision on this node's copy of the state. MakeReply builds the message from the Decision
 // and the cluster's result.
 //
-//	decision.go decide.go              what a Decision is, and the steps that all messages share
-//	query.go client.go link.go         a client's message, its identity, and its link
-//	solicit.go renew.go leaving.go     the decision about each IA
-//	holdback.go                        the short answers that a node without a quorum leaves to others
-//	reply.go options.go message.go     the reply
-//	template.go                        the values for its templates
+//	decision.go decide.go           what a Decision is, and the steps that all messages share
+//	query.go client.go link.go      a client's message, its identity, and its link
+//	solicit.go renew.go leaving.go  the decision about each IA
+//	holdback.go                     the short answers that a node without a quorum leaves to others
+//	reply.go options.go message.go  the reply
+//	template.go                     the values for its templates
 //
 // This package is pure.
 package dhcp6

@@ -180,7 +180,7 @@ func (c *chooser) keepOne(a *Answer, hinted uint8) {
 	client := c.client(a.Key)
 	for _, l := range extendable {
 		_, _, _, remaining := c.view.Renewal(l.Addr, l.Bits, &client, 0, c.self.Upper)
-		if l.Addr != kept.Addr && remaining >= storage.PromiseMin {
+		if l.Addr != kept.Addr && remaining >= storage.LeaseTimeMin {
 			a.spare = append(a.spare, Lease{Addr: l.Addr, Bits: l.Bits, Valid: uint32(remaining)})
 		}
 	}
@@ -225,9 +225,9 @@ func (c *chooser) renewal(a *Answer) (enough bool) {
 				ok, remaining = false, 0
 			}
 		}
-		r := storage.Result{Told: told, Lease: lease.Lease{Addr: l.Addr, Bits: l.Bits}}
+		r := storage.Result{AckedTime: told, Lease: lease.Lease{Addr: l.Addr, Bits: l.Bits}}
 		if !ok {
-			enough, r.Told = false, remaining
+			enough, r.AckedTime = false, remaining
 		}
 		a.Results = append(a.Results, r)
 		enough = enough && !c.renames(&client, l)
@@ -256,7 +256,7 @@ func (d *Decision) keepBookings() bool {
 		a := &d.IAs[i]
 		a.commands, a.creates, a.Extend = nil, false, nil
 		for j := range a.Results {
-			if r := &a.Results[j]; r.Told < storage.PromiseMin {
+			if r := &a.Results[j]; r.AckedTime < storage.LeaseTimeMin {
 				r.Refusal = storage.HolderWaits
 				continue
 			}

@@ -77,7 +77,7 @@ func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr
 	leases := make([]Lease, len(d.IAs))
 	for i := range d.IAs {
 		a := &d.IAs[i]
-		told := a.Told(r)
+		told := a.PartOf(r)
 		ia := ReplyIA{Kind: a.ia.Kind, IAID: a.ia.IAID}
 		var refusal storage.Refusal
 		if renews {
@@ -185,8 +185,8 @@ func (d *Decision) renewed(ia *ReplyIA, a *Answer, told []storage.Result) (refus
 		case r.Refusal == storage.Granted:
 			ia.Leases = append(ia.Leases, d.lease(r))
 		case r.Refusal == storage.Moved: // The client may use it for as long as it was promised (P13).
-			if i < len(a.Results) && a.Results[i].Told > 0 {
-				gone = append(gone, Lease{Addr: l.Addr, Bits: l.Bits, Valid: uint32(a.Results[i].Told)})
+			if i < len(a.Results) && a.Results[i].AckedTime > 0 {
+				gone = append(gone, Lease{Addr: l.Addr, Bits: l.Bits, Valid: uint32(a.Results[i].AckedTime)})
 			}
 		case r.Refusal == storage.HolderWaits && r.Revision == d.revision && d.elsewhere(l.Addr):
 			gone = append(gone, Lease{Addr: l.Addr, Bits: l.Bits}) // V6-071: the client has moved.
@@ -237,7 +237,8 @@ func (d *Decision) lease(r *storage.Result) Lease {
 	a := r.Lease.Addr
 	e := d.settings(a)
 	l := Lease{
-		Addr: a, Bits: r.Lease.Bits, Valid: uint32(r.Told), Preferred: preferred(r.Told, e.LeasePreferred),
+		Addr: a, Bits: r.Lease.Bits, Valid: uint32(r.AckedTime),
+		Preferred: preferred(r.AckedTime, e.LeasePreferred),
 	}
 	if l.Bits > 0 && d.query.Requests(optPDExclude) { // V6-102
 		if u := d.uplinkOf(a); u.Length > l.Bits {
@@ -328,7 +329,7 @@ func (d *Decision) left(out *ReplyResult, r *storage.Result) {
 	out.Status, out.Outcome = Status{Success, textReceived}, outcome.NotHolder
 	for i := range d.IAs {
 		a := &d.IAs[i]
-		told := a.Told(r)
+		told := a.PartOf(r)
 		ia := ReplyIA{Kind: a.ia.Kind, IAID: a.ia.IAID, Status: Status{NoBinding, textNoBinding}}
 		switch {
 		case slices.ContainsFunc(told, func(r storage.Result) bool { return r.Refusal == storage.Granted }):

@@ -10,7 +10,7 @@ import (
 )
 
 // namedMost is the maximum number of named addresses that are handled per IA. Each needs a command, the IA
-// needs one more to find another address, and a message has at most storage.JointMost commands.
+// needs one more to find another address, and a message has at most storage.BatchCommandsMax commands.
 const namedMost = 3
 
 // repeatsAfter is the earliest time at which a client repeats its SOLICIT, in hundredths of a second
@@ -116,7 +116,7 @@ func (c *chooser) solicit() Decision {
 		if refusal == storage.Granted {
 			r.Lease.Addr, r.Lease.Bits = addr, length
 			settings := c.settings(addr)
-			r.Told = settings.LeaseTime(0)
+			r.AckedTime = settings.LeaseTime(0)
 			if slices.ContainsFunc(c.query.IAs[i+1:], func(o IA) bool { return o.Kind == a.ia.Kind }) {
 				taken, given = taken.WithPrefix(addr, length), append(given, addr)
 			}

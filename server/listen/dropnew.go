@@ -11,7 +11,8 @@ import (
 // udpHeader is the offset of the message in what the filter of a UDP socket sees.
 const udpHeader = 8
 
-// dropNewExchanges makes a UDP socket drop DISCOVERs or, with dhcp6, SOLICITs. The kernel counts them as overflows.
+// dropNewExchanges makes a UDP socket drop DISCOVERs or, with dhcp6, SOLICITs. The kernel counts them as
+// overflows.
 func dropNewExchanges(fd int, dhcp6 bool) error {
 	filter := withoutDiscovers()
 	if dhcp6 {

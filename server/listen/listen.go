@@ -146,7 +146,7 @@ type Listener struct {
 	arrivals   []*os.File   // packet sockets that receive requests
 	overflowed atomic.Int64 // when the kernel was last found to have dropped requests, in Unix nanoseconds
 
-	alone     bool                 // the last call was HoldAlone
+	noQuorum  bool                 // the last call was HoldWithoutQuorum
 	claims    map[netip.Addr]claim // only Hold uses it
 	contested atomic.Pointer[map[netip.Addr]string]
 	held      atomic.Pointer[map[netip.Addr]bool] // the service addresses that Hold assigns

@@ -14,8 +14,8 @@ import (
 // a thread for every datagram that a registered socket receives or sends, and such a wake-up costs more than
 // reading the datagram (design/sockets.md#wake-ups).
 
-// quietFile returns a file for the socket fd that the poller does not watch. The socket becomes non-blocking, and
-// can be used only through the method Control of its syscall.RawConn.
+// quietFile returns a file for the socket fd that the poller does not watch. The socket becomes non-blocking,
+// and can be used only through the method Control of its syscall.RawConn.
 func quietFile(fd int, name string) *os.File {
 	// os.NewFile registers a descriptor only if it is non-blocking. These calls fail only if fd is invalid.
 	_ = unix.SetNonblock(fd, false)
@@ -31,8 +31,8 @@ func awaitRoom(fd int, most time.Duration) {
 	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, &limit, nil)
 }
 
-// quietConn is a UDP socket whose reader can sleep without being woken by datagrams. The poller watches only an
-// epoll instance, which watches the socket.
+// quietConn is a UDP socket whose reader can sleep without being woken by datagrams. The poller watches only
+// an epoll instance, which watches the socket.
 type quietConn struct {
 	// UDPConn is closed. The packages of golang.org/x/net require its methods, but for batches and socket
 	// options they call only SyscallConn and LocalAddr.

@@ -34,8 +34,8 @@ const (
 	// yieldTime is the time for which no other host must have answered before a node takes an address that it
 	// had left to one. It is longer than a failover of VRRP, which takes up to four seconds by default.
 	yieldTime = 10 * time.Second
-	// aloneTime is like yieldTime for a node without a leader, for which the other host is usually a node.
-	aloneTime = 4500 * time.Millisecond
+	// noQuorumTime is like yieldTime for a node without a leader, for which the other host is usually a node.
+	noQuorumTime = 4500 * time.Millisecond
 )
 
 // serviceAddress is a service address that this machine holds.
@@ -51,7 +51,7 @@ type claim struct {
 	asked time.Time
 	rival string    // hardware address of the other host; empty if there is none
 	heard time.Time // when the rival last answered
-	free  time.Time // from when HoldAlone may take the address
+	free  time.Time // from when HoldWithoutQuorum may take the address
 }
 
 // Hold is HoldAmong for a caller that knows no other nodes.
@@ -61,15 +61,15 @@ func (l *Listener) Hold(wanted []netip.Addr) error { return l.HoldAmong(wanted, 
 // The kernel removes them if HoldAmong is not called for serviceLifetime seconds. members lists the permanent
 // addresses of each other node. Calls must not overlap.
 func (l *Listener) HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error {
-	l.setAlone(false)
+	l.setNoQuorum(false)
 	return l.hold(l.uncontested(wanted, members))
 }
 
-// HoldAlone is HoldAmong for a node without a leader, which can still renew leases. It keeps the wanted
-// addresses until any other host answers for them, and takes those for which none has answered for the time
-// patience.
-func (l *Listener) HoldAlone(wanted []netip.Addr, patience time.Duration) error {
-	l.setAlone(true)
+// HoldWithoutQuorum is HoldAmong for a node without a leader, which can still renew leases. It keeps the
+// wanted addresses until any other host answers for them, and takes those for which none has answered for the
+// time patience.
+func (l *Listener) HoldWithoutQuorum(wanted []netip.Addr, patience time.Duration) error {
+	l.setNoQuorum(true)
 	t, now := l.links.now(), time.Now()
 	wanted = slices.DeleteFunc(slices.Clone(wanted), func(a netip.Addr) bool {
 		return t.own(a) || t.linkOf(a) == nil || l.Unheard(a) != ""
@@ -82,7 +82,7 @@ func (l *Listener) HoldAlone(wanted []netip.Addr, patience time.Duration) error 
 		c, known := l.claims[due[i]]
 		first := !known && l.holdings[due[i]] == nil
 		if hardware != "" || first && found[i] != "" { // One lost confirmation must not move the address.
-			c.free = now.Add(aloneTime + patience)
+			c.free = now.Add(noQuorumTime + patience)
 		} else if first {
 			c.free = now.Add(patience)
 		}
@@ -93,10 +93,11 @@ func (l *Listener) HoldAlone(wanted []netip.Addr, patience time.Duration) error 
 	return l.hold(slices.DeleteFunc(wanted, taken))
 }
 
-// setAlone forgets the claims when the node loses or finds a leader, because other rules apply from then on.
-func (l *Listener) setAlone(alone bool) {
-	if l.alone != alone {
-		l.alone = alone
+// setNoQuorum forgets the claims when the node loses or finds a leader, because other rules apply from then
+// on.
+func (l *Listener) setNoQuorum(alone bool) {
+	if l.noQuorum != alone {
+		l.noQuorum = alone
 		clear(l.claims)
 		l.contested.Store(nil)
 	}
@@ -299,7 +300,7 @@ func (l *Listener) keep(a netip.Addr) error {
 	h.on, h.renewed = on, time.Now()
 	// Neighbours may have learned the address from a node that was cut off, so the node with a leader repeats
 	// it.
-	if h.announced == announcements && (l.alone || time.Since(h.told) < askEvery) {
+	if h.announced == announcements && (l.noQuorum || time.Since(h.told) < askEvery) {
 		return nil
 	}
 	h.announced, h.told = min(h.announced+1, announcements), h.renewed

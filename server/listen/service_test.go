@@ -117,7 +117,7 @@ func TestHold_ThousandAddresses(t *testing.T) {
 	w.address("srv0", "172.20.255.1/16")
 	w.inClient(func() { w.address("cli0", theirs...) })
 	l, _ := w.listener(Options{})
-	w.must(l.HoldAlone(wanted, 0))
+	w.must(l.HoldWithoutQuorum(wanted, 0))
 	if got := w.held(); got != 0 {
 		t.Errorf("without a leader, the node took %d addresses from their holder", got)
 	}
@@ -157,7 +157,7 @@ func TestHold_ARPSuppression(t *testing.T) {
 	a := netip.MustParseAddr("10.67.0.53")
 	for name, hold := range map[string]func(*Listener) error{
 		"with a leader":    func(l *Listener) error { return l.Hold([]netip.Addr{a}) },
-		"without a leader": func(l *Listener) error { return l.HoldAlone([]netip.Addr{a}, 0) },
+		"without a leader": func(l *Listener) error { return l.HoldWithoutQuorum([]netip.Addr{a}, 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)

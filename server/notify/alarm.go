@@ -41,7 +41,7 @@ func Cleared(a *adminv1.Alarm) *adminv1.Alarm {
 
 // describeAlarm returns the alarm with the subject and the text, with all fields that the source knows.
 func (q *queue) describeAlarm(subject, text string) *adminv1.Alarm {
-	if source, ok := q.opt.Teller.(alarmDescriber); ok {
+	if source, ok := q.opt.Events.(alarmDescriber); ok {
 		if a := source.Alarm(subject); a != nil {
 			a.Text = text
 			return a

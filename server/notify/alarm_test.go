@@ -54,7 +54,7 @@ func TestQueue_SendsChangesOfSeverity(t *testing.T) {
 	const warning, critical = adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING, adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL
 	var q *queue
 	pool := &fullPool{world: newWorld(t, nil)}
-	progress := pool.standing()
+	progress := pool.progress()
 	for i, step := range []struct {
 		severity        adminv1.AlarmSeverity
 		newLeader, sent bool
@@ -67,7 +67,7 @@ func TestQueue_SendsChangesOfSeverity(t *testing.T) {
 		{critical, false, false},
 	} {
 		if step.newLeader {
-			q = newQueue(&Options{Teller: pool, Follow: pool.follow}, &config.Receiver{Name: "pager"}, &progress)
+			q = newQueue(&Options{Events: pool, Follow: pool.follow}, &config.Receiver{Name: "pager"}, &progress)
 		}
 		pool.severity, q.alarmsAt, q.items = step.severity, time.Time{}, nil
 		if sent := q.alarm(0); sent != step.sent {

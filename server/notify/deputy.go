@@ -28,7 +28,7 @@ const (
 // lostQuorum returns the alarm about a lost quorum if this node is the deputy that must report it, because
 // there is no leader to do so. The deputy is the first running node that is not a witness.
 func (n *Notifier) lostQuorum() *adminv1.Alarm {
-	source, ok := n.opt.Teller.(alarmDescriber)
+	source, ok := n.opt.Events.(alarmDescriber)
 	if !ok {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (n *Notifier) deputise(ctx context.Context, a *adminv1.Alarm, deliveries *s
 			}
 		})
 	}
-	for wallclock.Wait(ctx, lookEvery) && n.opt.Teller.Alarms()[quorumSubject] != "" {
+	for wallclock.Wait(ctx, lookEvery) && n.opt.Events.Alarms()[quorumSubject] != "" {
 	}
 }
 

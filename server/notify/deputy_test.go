@@ -55,7 +55,7 @@ func TestDeputy(t *testing.T) {
 			var running sync.WaitGroup
 			running.Go(func() {
 				_ = New(Options{
-					Leads: func() bool { return false }, Reader: w, Teller: survivor{w, tt.node, began}, Observer: w,
+					Leads: func() bool { return false }, Reader: w, Events: survivor{w, tt.node, began}, Observer: w,
 					Connect: func(*config.Receiver, *receiver.Key) (Client, error) { return w, nil },
 				}).Run(ctx)
 			})

@@ -6,13 +6,13 @@
 // noted in the log every few seconds, so a new leader continues from there and may repeat a few events
 // (design/history.md#webhooks-and-syslog).
 //
-//	notify.go   the set of receivers, and the notes of their progress
-//	queue.go    the undelivered events of one receiver
-//	alarm.go    the events for alarms
-//	deputy.go   the alarm about a lost quorum, which no leader can send
-//	stream.go   delivery, retries and refusals
-//	client.go   connections; webhook.go, syslog.go: the two protocols
-//	chat.go     the bodies of webhooks for chats
+//	notify.go  the set of receivers, and the notes of their progress
+//	queue.go   the undelivered events of one receiver
+//	alarm.go   the events for alarms
+//	deputy.go  the alarm about a lost quorum, which no leader can send
+//	stream.go  delivery, retries and refusals
+//	client.go  connections; webhook.go, syslog.go: the two protocols
+//	chat.go    the bodies of webhooks for chats
 //
 // This package is a shell.
 package notify
@@ -89,7 +89,7 @@ type Options struct {
 	// Follow returns a function that reads the journal after a position. Each call returns some records, or
 	// none at the end. A gap stands for records that no node has.
 	Follow   func(after history.Position) (next func() ([]history.Record, error))
-	Teller   EventSource
+	Events   EventSource
 	Observer Observer
 	// Connect returns the Client for a receiver, as NewClient does.
 	Connect func(*config.Receiver, *receiver.Key) (Client, error)
@@ -205,13 +205,13 @@ func (n *Notifier) follow(ctx context.Context, streams map[string]*stream, wante
 	noted := n.noted()
 	for name, s := range streams {
 		w, still := wanted[name]
-		switch at, _ := s.standing(); {
+		switch at, _ := s.progress(); {
 		case !still:
 			s.end()
 			delete(streams, name)
 		case !reflect.DeepEqual(w, s.spec), at.Stopped && !noted[name].Stopped && !s.urgent():
 			s.end()
-			at, _ = s.standing()
+			at, _ = s.progress()
 			at.Stopped = false
 			streams[name] = n.begin(ctx, w, at)
 		}
@@ -227,7 +227,7 @@ func (n *Notifier) follow(ctx context.Context, streams map[string]*stream, wante
 func (n *Notifier) note(ctx context.Context, streams map[string]*stream) {
 	var c storage.NoteReceivers
 	for _, s := range streams {
-		if at, changed := s.standing(); changed {
+		if at, changed := s.progress(); changed {
 			c.Receivers = append(c.Receivers, at)
 		}
 	}

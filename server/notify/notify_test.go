@@ -30,7 +30,7 @@ type world struct {
 	t  *testing.T
 	mu sync.Mutex
 
-	state   *storagetest.Alone
+	state   *storagetest.NoQuorum
 	leader  int
 	journal []history.Record
 	expired []*adminv1.Event
@@ -167,7 +167,7 @@ func (w *world) run(node int) (end func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	n := New(Options{
 		Leads:  func() bool { w.mu.Lock(); defer w.mu.Unlock(); return w.leader == node },
-		Reader: w, Proposer: w, Follow: w.follow, Teller: w, Observer: w, Log: w.log,
+		Reader: w, Proposer: w, Follow: w.follow, Events: w, Observer: w, Log: w.log,
 		Connect: func(*config.Receiver, *receiver.Key) (Client, error) { return w, nil },
 	})
 	ended := make(chan struct{})
@@ -180,7 +180,7 @@ func (w *world) run(node int) (end func()) {
 	return func() { cancel(); <-ended }
 }
 
-func (w *world) standing() (r receiver.Receiver) {
+func (w *world) progress() (r receiver.Receiver) {
 	w.Read(func(v storage.View) { r = v.Receivers()[0] })
 	return r
 }
@@ -233,7 +233,7 @@ func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
 		if got := first(w.got); !slices.Equal(got, w.ids()) {
 			t.Errorf("%d events of %d, or in another order", len(got), len(w.journal))
 		}
-		if r := w.standing(); r.Index != w.journal[len(w.journal)-1].Index || r.Why != "" || r.Dropped != 0 {
+		if r := w.progress(); r.Index != w.journal[len(w.journal)-1].Index || r.Why != "" || r.Dropped != 0 {
 			t.Errorf("noted %+v, the last event is %s", r, w.ids()[len(w.journal)-1])
 		}
 		if w.notes > 60 {
@@ -262,7 +262,7 @@ func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
 		}
 		defer w.run(1)()
 		<-time.After(time.Minute)
-		if r := w.standing(); len(w.got) > 0 || r.Dropped > 0 || !strings.Contains(r.Why, "400") {
+		if r := w.progress(); len(w.got) > 0 || r.Dropped > 0 || !strings.Contains(r.Why, "400") {
 			t.Fatalf("refuses all: %d events, %+v", len(w.got), r)
 		}
 		w.mu.Lock()
@@ -270,7 +270,7 @@ func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
 		w.mu.Unlock()
 		<-time.After(2 * time.Minute)
 		want := slices.DeleteFunc(w.ids(), func(id string) bool { return id == bad })
-		if r := w.standing(); !slices.Equal(w.got, want) || r.Dropped != 1 || r.Why != "" || w.counts[Refused] != 1 {
+		if r := w.progress(); !slices.Equal(w.got, want) || r.Dropped != 1 || r.Why != "" || w.counts[Refused] != 1 {
 			t.Errorf("refuses %s: got %v, %+v, %v", bad, w.got, r, w.counts)
 		}
 	})
@@ -307,7 +307,7 @@ func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
 		w.happen(3, history.Bound)
 		<-time.After(time.Hour)
 		// The alert depends on behind.
-		if r := w.standing(); asked != 1 || !r.Stopped || w.behind < 50*time.Minute {
+		if r := w.progress(); asked != 1 || !r.Stopped || w.behind < 50*time.Minute {
 			t.Fatalf("asked %d times, %+v, behind by %v", asked, r, w.behind)
 		}
 		w.mu.Lock()
@@ -317,7 +317,7 @@ func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(time.Minute)
-		if r := w.standing(); !slices.Equal(w.got, w.ids()) || r.Stopped || r.Why != "" {
+		if r := w.progress(); !slices.Equal(w.got, w.ids()) || r.Stopped || r.Why != "" {
 			t.Errorf("resumed: got %v, %+v", w.got, r)
 		}
 	})
@@ -388,7 +388,7 @@ func TestNotifier_WhatStandsInNoEntry(t *testing.T) {
 		if want := []string{"alarm", "gap", "alarm", "expired", last}; !slices.Equal(kinds, want) {
 			t.Errorf("got %v, want %v", w.got, want)
 		}
-		if r := w.standing(); r.Dropped != 1 || w.counts[Lost] != 1 || len(r.Alarms) != 0 || r.Place.Alarms != 2 {
+		if r := w.progress(); r.Dropped != 1 || w.counts[Lost] != 1 || len(r.Alarms) != 0 || r.Place.Alarms != 2 {
 			t.Errorf("%+v, %v", r, w.counts)
 		}
 	})

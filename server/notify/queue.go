@@ -100,7 +100,7 @@ func (q *queue) take(records []history.Record) {
 		case r.Gap != nil:
 			next.event, next.lost = gapEvent(r), true
 		case Wants(q.spec, &r.Entry):
-			next.event = q.opt.Teller.Describe(&r.Entry)
+			next.event = q.opt.Events.Describe(&r.Entry)
 		case i < len(records)-1:
 			continue
 		}
@@ -154,7 +154,7 @@ func (q *queue) ended(ctx context.Context) (events []*adminv1.Event, until lease
 	if !q.idle || began.Before(q.lapsesAt) || !q.spec.Wants(config.EventLease) {
 		return nil, 0, 0
 	}
-	events, until, index = q.opt.Teller.Expired(ctx, q.at.Lapsed)
+	events, until, index = q.opt.Events.Expired(ctx, q.at.Lapsed)
 	q.lapsesAt = time.Now().Add(max(lapseEvery, lapseShare*time.Since(began)))
 	return events, until, index
 }
@@ -199,17 +199,17 @@ func (q *queue) alarm(skip int) bool {
 	}
 	var news []item
 	q.alarmsAt = time.Now().Add(alarmEvery)
-	standing := q.opt.Teller.Alarms()
+	active := q.opt.Events.Alarms()
 	own := "receiver " + q.spec.Name // A receiver does not get the alarm about its own failure.
 	for _, subject := range slices.Sorted(maps.Keys(q.known)) {
-		if _, stands := standing[subject]; !stands {
+		if _, stands := active[subject]; !stands {
 			a := q.known[subject]
 			delete(q.known, subject)
 			news = append(news, q.alarmItem(Cleared(a)))
 		}
 	}
-	for _, subject := range slices.Sorted(maps.Keys(standing)) {
-		switch a, told := q.describeAlarm(subject, standing[subject]), q.known[subject]; {
+	for _, subject := range slices.Sorted(maps.Keys(active)) {
+		switch a, told := q.describeAlarm(subject, active[subject]), q.known[subject]; {
 		case subject == own, a.GetMute() != nil && told == nil:
 		case a.GetMute() != nil:
 			delete(q.known, subject)

@@ -74,8 +74,8 @@ func (s *stream) end() {
 	s.opt.Observer.EventsBehind(s.spec.config.Name, 0, true)
 }
 
-// standing returns the receiver's progress, and whether it has to be noted.
-func (s *stream) standing() (receiver.Receiver, bool) {
+// progress returns the receiver's progress, and whether it has to be noted.
+func (s *stream) progress() (receiver.Receiver, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.at, s.changed
@@ -107,7 +107,7 @@ func (s *stream) run(ctx context.Context) {
 	for {
 		pause, asked := roundEvery, time.Duration(0)
 		err := s.queue.fill(ctx)
-		at, _ := s.standing()
+		at, _ := s.progress()
 		if !at.Stopped {
 			err = cmp.Or(s.deliver(ctx), err) // Alarms do not need the journal.
 		}

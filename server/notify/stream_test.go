@@ -59,7 +59,7 @@ func TestNotifier_ARateLimitHidesNothing(t *testing.T) {
 		w.answer = func([]*adminv1.Event) error { return tooMany("10") }
 		defer w.run(1)()
 		<-time.After(limitedMax + time.Minute)
-		if r := w.standing(); !strings.Contains(r.Why, "429") {
+		if r := w.progress(); !strings.Contains(r.Why, "429") {
 			t.Errorf("got %+v, want the response as the reason", r)
 		}
 		w.mu.Lock()
@@ -71,7 +71,7 @@ func TestNotifier_ARateLimitHidesNothing(t *testing.T) {
 		})
 		w.mu.Unlock()
 		<-time.After(time.Hour)
-		if r := w.standing(); !slices.Equal(w.got, w.ids()[1:]) || r.Why != "" {
+		if r := w.progress(); !slices.Equal(w.got, w.ids()[1:]) || r.Why != "" {
 			t.Errorf("got %v and %+v, want all events but the first", w.got, r)
 		}
 	})

@@ -120,7 +120,7 @@ func (s *syslog) stands() bool {
 	if s.tcp == nil {
 		return time.Since(s.since) < udpMax
 	}
-	return s.over() == nil && standing(s.tcp)
+	return s.over() == nil && isEstablished(s.tcp)
 }
 
 // over returns the reason why the server closed the connection, or nil if it is open. The reason is returned
@@ -208,7 +208,7 @@ func confirmed(ctx context.Context, c *net.TCPConn) error {
 	}
 }
 
-func standing(c *net.TCPConn) bool {
+func isEstablished(c *net.TCPConn) bool {
 	info, err := infoOf(c)
 	return err == nil && info.State == established
 }

@@ -25,8 +25,8 @@ type Decision struct {
 	Ahead int
 }
 
-// Self holds the facts about this node that are not part of the replicated state.
-type Self struct {
+// NodeFacts holds the facts about this node that are not part of the replicated state.
+type NodeFacts struct {
 	Node storage.NodeID
 	// InTouch is true if the node has heard from the leader recently.
 	InTouch bool
@@ -38,7 +38,7 @@ type Self struct {
 //
 // A node that may lack the latest configuration does not answer, because another device may have the address
 // by now and a RARP reply cannot be revoked. So, as with leases, nothing new is assigned without a quorum.
-func Decide(v storage.View, f *Frame, in *dhcp.Ingress, self Self) Decision {
+func Decide(v storage.View, f *Frame, in *dhcp.Ingress, self NodeFacts) Decision {
 	if f.Op != RequestReverse {
 		return Decision{Why: outcome.NotForServers} // RP-004
 	}

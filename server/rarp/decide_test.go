@@ -173,7 +173,7 @@ func TestDecide(t *testing.T) {
 		if tt.want.Why != outcome.NotForServers {
 			tt.want.Key = lease.HardwareKey(1, tt.f.THA[:])
 		}
-		got := Decide(w.view(), tt.f, tt.in, Self{Node: n1, InTouch: true})
+		got := Decide(w.view(), tt.f, tt.in, NodeFacts{Node: n1, InTouch: true})
 		if diff := cmp.Diff(tt.want, got, byValue); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
@@ -181,10 +181,10 @@ func TestDecide(t *testing.T) {
 }
 
 func TestDecide_KnowsTooLittle(t *testing.T) {
-	if got := Decide(newWorld(t).view(), ask(1), on("10.67.0.2/24"), Self{n1, true}); got.Why != outcome.NoConfig {
+	if got := Decide(newWorld(t).view(), ask(1), on("10.67.0.2/24"), NodeFacts{n1, true}); got.Why != outcome.NoConfig {
 		t.Errorf("without a configuration: %d, want NoConfig", got.Why)
 	}
-	if got := Decide(configured(t).view(), ask(1), on("10.67.0.2/24"), Self{n1, false}); got.Why != outcome.OutOfTouch {
+	if got := Decide(configured(t).view(), ask(1), on("10.67.0.2/24"), NodeFacts{n1, false}); got.Why != outcome.OutOfTouch {
 		t.Errorf("without word of the leader: %d, want OutOfTouch", got.Why)
 	}
 }
@@ -209,7 +209,7 @@ func TestDecide_RP_009_OneAddressForDHCPAndRARP(t *testing.T) {
 	w.configure(c)
 	w.bind(7, "10.67.0.101")
 	floor := on("10.67.0.2/24")
-	decide := func(last byte) Decision { return Decide(w.view(), ask(last), floor, Self{n1, true}) }
+	decide := func(last byte) Decision { return Decide(w.view(), ask(last), floor, NodeFacts{n1, true}) }
 	if got := decide(7); got.Why != outcome.NotReserved {
 		t.Errorf("RP-007 a device with a lease: %d, want Unknown", got.Why)
 	}
@@ -262,7 +262,7 @@ func TestDecide_RP_010_WhoIsAhead(t *testing.T) {
 		b.Owners[bucket] = tt.owner
 		w.must(b)
 		for id, want := range tt.want {
-			if got := Decide(w.view(), ask(1), on("10.67.0.2/24"), Self{id, true}); got.Ahead != want {
+			if got := Decide(w.view(), ask(1), on("10.67.0.2/24"), NodeFacts{id, true}); got.Ahead != want {
 				t.Errorf("%s: %d nodes ahead of %s, want %d", tt.name, got.Ahead, id, want)
 			}
 		}
@@ -279,7 +279,7 @@ func TestReply_RP_001_RP_014(t *testing.T) {
 		SPA: ip("10.67.0.2"), TPA: ip("10.67.0.101"),
 	}
 	for range 3 {
-		d := Decide(w.view(), f, on("10.67.0.2/24"), Self{n1, true})
+		d := Decide(w.view(), f, on("10.67.0.2/24"), NodeFacts{n1, true})
 		if diff := cmp.Diff(want, d.Reply(f, own), byValue); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}

@@ -45,7 +45,7 @@ type Lease struct {
 }
 
 // String returns the address, or the prefix with its length.
-func (l Lease) String() string { return lease.UnitWords(l.Addr, l.Bits) }
+func (l Lease) String() string { return lease.FormatUnit(l.Addr, l.Bits) }
 
 // Option is an option of an answer. A DHCPv6 option can occur several times.
 type Option struct {
@@ -318,7 +318,7 @@ func optionValue(d *option.Definitions, ipv6 bool, same []Option) string {
 	if !ipv6 {
 		// Decode also accepts other encodings of a value, such as uncompressed domain names.
 		if v, err := d.Decode(d.ByCode(uint8(same[0].Code)), same[0].Data); err == nil {
-			return cmp.Or(option.Words(v), `""`)
+			return cmp.Or(option.Format(v), `""`)
 		}
 		return option.Raw(same[0].Data)
 	}
@@ -328,5 +328,5 @@ func optionValue(d *option.Definitions, ipv6 bool, same []Option) string {
 	}
 	def := option6.ByCode(same[0].Code)
 	v, _ := def.Value(data)
-	return cmp.Or(option.Words(v), `""`)
+	return cmp.Or(option.Format(v), `""`)
 }

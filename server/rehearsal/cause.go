@@ -192,7 +192,7 @@ func (s *Stage) awaitsReserved(o *Observation, link *config.Link, a netip.Addr) 
 		return false
 	}
 	card := lease.HardwareKey(q.HType, wire4.CHAddr(o.Message.Payload))
-	id := s.View().Config().Shown(senderOf(o.Message), card, "", nil)
+	id := s.View().Config().IdentityOf(senderOf(o.Message), card, "", nil)
 	r, ok := link.ReservationFor(&id)
 	return ok && r.Address != a && link.Contains(r.Address) &&
 		(s.heldByOther(o, r.Address) || len(s.View().WaitsOf(r.Reservation)) > 0)

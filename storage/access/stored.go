@@ -88,8 +88,8 @@ func (s Stored) WithChosen(address string) (Stored, bool) {
 // Digest returns the SHA-256 of the text of s.
 func (s Stored) Digest() [sha256.Size]byte { return sha256.Sum256([]byte(s.Text)) }
 
-// ChainLink is the part of an audit record that belongs to the chain of diffs. The chain begins with the first
-// record that has values, and includes every later record. Earlier records have the zero Link.
+// ChainLink is the part of an audit record that belongs to the chain of diffs. The chain begins with the
+// first record that has values, and includes every later record. Earlier records have the zero Link.
 type ChainLink struct {
 	Stored
 	Previous, Hash [sha256.Size]byte

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// Words describes o in one line, as in "account ada: role changed from viewer to editor".
-func (o *DiffObject) Words() string {
+// Describe describes o in one line, as in "account ada: role changed from viewer to editor".
+func (o *DiffObject) Describe() string {
 	if o.Kind == Changed {
-		return o.Name + ": " + o.FieldWords()
+		return o.Name + ": " + o.DescribeFields()
 	}
-	return strings.TrimSuffix(o.Name+" "+o.Kind+": "+o.FieldWords(), ": ")
+	return strings.TrimSuffix(o.Name+" "+o.Kind+": "+o.DescribeFields(), ": ")
 }
 
-// FieldWords describes the fields of o.
-func (o *DiffObject) FieldWords() string {
+// DescribeFields describes the fields of o.
+func (o *DiffObject) DescribeFields() string {
 	var parts []string
 	for _, f := range o.Fields {
 		if o.Kind == Changed {

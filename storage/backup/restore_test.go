@@ -23,7 +23,7 @@ const genesis = 1_800_000_000
 
 // past is a cluster whose backups are in a folder. It gets an entry every ten seconds.
 type past struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	t         *testing.T
 	dir       string
 	cert, key []byte
@@ -37,7 +37,7 @@ type past struct {
 func newPast(t *testing.T) *past {
 	t.Helper()
 	p := &past{
-		Alone: storagetest.New(), t: t, dir: t.TempDir(), entries: map[uint64]storage.Entry{},
+		NoQuorum: storagetest.New(), t: t, dir: t.TempDir(), entries: map[uint64]storage.Entry{},
 		digests: map[uint64][32]byte{},
 	}
 	p.cert, p.key = authority(t)

@@ -52,8 +52,8 @@ type CeilingTable struct {
 	highest Ceiling
 }
 
-// NewCeilingTable returns the table of spans, and keeps that slice. Where spans overlap, the longer times apply. An
-// address outside all spans gets the longest times of any span and of elsewhere.
+// NewCeilingTable returns the table of spans, and keeps that slice. Where spans overlap, the longer times
+// apply. An address outside all spans gets the longest times of any span and of elsewhere.
 func NewCeilingTable(spans []CeilingSpan, elsewhere Ceiling) *CeilingTable {
 	slices.SortFunc(spans, func(a, b CeilingSpan) int { return a.First.Compare(b.First) })
 	t := &CeilingTable{spans: spans, highest: elsewhere}

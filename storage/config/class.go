@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Class is a group of clients that is defined by a test or a template. server/dhcp/classify compiles and evaluates
-// the expressions; the code that decides about a client receives only the names of its classes.
+// Class is a group of clients that is defined by a test or a template. server/dhcp/classify compiles and
+// evaluates the expressions; the code that decides about a client receives only the names of its classes.
 type Class struct {
 	// Name identifies the class in guards. NAME:VALUE is the class of clients for which the template NAME
 	// yields VALUE. Such a class has no test or template, and needs to be listed only to give it settings.

@@ -215,7 +215,7 @@ func compile(c *Config) *Compiled {
 		}
 	}
 	outerOf := make(map[*SharedNetwork]*Effective)
-	promised := c.promisedGlobally()
+	promised := c.reservedGlobally()
 	for i := range c.Subnets {
 		sub := &c.Subnets[i]
 		name, outer, admits := sub.Prefix.String(), out.Global, guard{}
@@ -321,8 +321,8 @@ func (c *Compiled) add(sub *Subnet, link *Link, outer *Effective, counts bool, p
 	slices.SortFunc(s.byRange, func(a, b poolRange) int { return a.First.Compare(b.First) })
 }
 
-// promisedGlobally returns the addresses of the global reservations, ascending.
-func (c *Config) promisedGlobally() []netip.Addr {
+// reservedGlobally returns the addresses of the global reservations, ascending.
+func (c *Config) reservedGlobally() []netip.Addr {
 	var out []netip.Addr
 	for i := range c.Reservations {
 		if a := c.Reservations[i].Address; a.IsValid() {

@@ -14,18 +14,18 @@
 //	ipv6.go                         IPv6 subnets and prefix delegation
 //	reservation.go identifier.go    reservations, and the identifiers that match clients
 //	identifiertext.go otherform.go  the text of identifiers, and client identifiers that mean the same
-//	windowsid.go  client identifiers as Windows writes them
+//	windowsid.go                    client identifiers as Windows writes them
 //	replysize.go                    the warning about options that do not fit into a reply
 //	record.go                       reservations that are stored outside the configuration
 //	recordsubnet.go                 the subnets in which they apply
 //	recordextras.go                 their boot fields and other extras
 //	source.go                       inventories that own reservations
-//	column.go  the meanings of the columns of a table
+//	column.go                       the meanings of the columns of a table
 //	compiled.go lookup.go           the compiled form and its look-ups
 //	inherit.go audience.go          the effective settings of one client; the clients of a pool
 //	ceilings.go estimates.go        the longest lease times of each address; their estimates below level 10
-//	ceilingtable.go  the table of these times
-//	singlepool.go  pools for one device
+//	ceilingtable.go                 the table of these times
+//	singlepool.go                   pools for one device
 //	covering.go                     reserved prefixes that contain a subnet
 //	class.go byclass.go period.go   restrictions by class and by time
 //	about.go keaid.go               names, notes and Kea's subnet IDs

@@ -26,7 +26,7 @@ type flattener struct {
 // leaf adds an element below parent, which is nil at the top level, and returns the element.
 func (f *flattener) leaf(parent *item, kind StepKind, name, value string) *item {
 	i := &item{Step: Step{Kind: kind, Name: name}, parent: parent, value: value}
-	if i.path = i.Words(); parent != nil {
+	if i.path = i.Describe(); parent != nil {
 		i.Outer, i.path = &parent.Step, parent.path+", "+i.path
 	}
 	f.items = append(f.items, i)
@@ -115,7 +115,7 @@ func flattenOptions[C any](f *flattener, parent *item, suffix string, values []O
 		if o.Template { // Several templates may have the same classes, and their order matters.
 			what += " (template in entry " + strconv.Itoa(o.nth) + ")"
 		}
-		f.leaf(parent, "", what, option.Words(o.Value()))
+		f.leaf(parent, "", what, option.Format(o.Value()))
 	}
 	if len(always) > 0 {
 		f.leaf(parent, "", "always-send"+suffix, humanize.Commas(always, name))

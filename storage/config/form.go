@@ -435,4 +435,4 @@ func formatDecimal(v, unit uint32) string {
 }
 
 // FormatHardware formats a hardware address as colon-separated pairs of hex digits.
-func FormatHardware(addr []byte) string { return lease.HardwareWords(addr) }
+func FormatHardware(addr []byte) string { return lease.FormatHardware(addr) }

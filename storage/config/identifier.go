@@ -48,10 +48,10 @@ type ClientIdentity struct {
 	exact         bool // no other form of the client identifier matches
 }
 
-// Shown collects the identifiers of a client for matching reservations: its Key, the Key of its hardware
+// IdentityOf collects the identifiers of a client for matching reservations: its Key, the Key of its hardware
 // address (empty if it has none), option 82 from its relay agent, and the names of its classes. It retains
 // classes. A DHCPv6 client without a known hardware address is matched by the hardware address in its DUID.
-func (c *Compiled) Shown(key, hardware lease.Key, relayInfo string, classes []string) ClientIdentity {
+func (c *Compiled) IdentityOf(key, hardware lease.Key, relayInfo string, classes []string) ClientIdentity {
 	if hardware == "" && key.IsIA() {
 		if hw := c.HardwareInDUID(key.DUID()); hw != "" {
 			hardware = lease.HardwareKey(htypeEthernet, []byte(hw))
@@ -85,7 +85,7 @@ func (c *Compiled) Holder(l *lease.Lease) ClientIdentity {
 	if l.Class != "" {
 		classes = []string{l.Class}
 	}
-	return c.Shown(l.Client, l.Hardware(), l.RelayInfo, classes)
+	return c.IdentityOf(l.Client, l.Hardware(), l.RelayInfo, classes)
 }
 
 // ReservesPlaces reports whether any reservation is for a place, in which case Shown needs option 82.
@@ -334,12 +334,12 @@ func (r *CompiledReservation) KnownBy(id *ClientIdentity) string {
 	}
 	for _, p := range r.places {
 		if shown, ok := placeKinds(p.Kinds()).of(id.place); ok && shown == p {
-			return placeWords(p)
+			return formatRelayIdentity(p)
 		}
 	}
 	for _, k := range append([]lease.Key{id.key, id.hardware}, id.otherForms()...) {
 		if slices.Contains(r.Keys, k) {
-			return keyWords(k)
+			return formatKey(k)
 		}
 	}
 	if d := id.key.DUID(); r.hasDUID(d) {
@@ -348,8 +348,8 @@ func (r *CompiledReservation) KnownBy(id *ClientIdentity) string {
 	return ""
 }
 
-// keyWords formats k as it is written in the configuration.
-func keyWords(k lease.Key) string {
+// formatKey formats k as it is written in the configuration.
+func formatKey(k lease.Key) string {
 	if _, addr, ok := k.Hardware(); ok {
 		return "hardware " + FormatHardware(addr)
 	}
@@ -379,8 +379,8 @@ func (kinds placeKinds) of(p reservation.RelayIdentity) (reservation.RelayIdenti
 	return p, placeKinds(p.Kinds()) == kinds
 }
 
-// placeWords describes p for messages.
-func placeWords(p reservation.RelayIdentity) string {
+// formatRelayIdentity describes p for messages.
+func formatRelayIdentity(p reservation.RelayIdentity) string {
 	var words []string
 	for _, f := range []struct {
 		kind  Identifier

@@ -91,9 +91,9 @@ func isBareName(s string) bool {
 	return (others > 1 || strings.Contains(s, "/")) && !prefixed && isPrintable(s) && s == strings.TrimSpace(s)
 }
 
-// RelayValueWords returns a circuit ID or remote ID of the API, which is text or hex:…, in a form that
+// FormatRelayValue returns a circuit ID or remote ID of the API, which is text or hex:…, in a form that
 // ParseRelayValue reads as the same octets.
-func RelayValueWords(shown string) string {
+func FormatRelayValue(shown string) string {
 	if shown == "" || strings.HasPrefix(shown, "hex:") || isBareName(shown) {
 		return shown
 	}

@@ -175,8 +175,8 @@ func ParseTimer(s string) (share *Permille, after *lease.Seconds, err error) {
 	return nil, &d, nil
 }
 
-// TimerWords formats a timer in the syntax of ParseTimer. It returns "" if both arguments are nil.
-func TimerWords(share *Permille, after *lease.Seconds) string {
+// FormatTimer formats a timer in the syntax of ParseTimer. It returns "" if both arguments are nil.
+func FormatTimer(share *Permille, after *lease.Seconds) string {
 	switch {
 	case after != nil:
 		return FormatSeconds(*after)
@@ -220,7 +220,7 @@ func timer(at func(*Settings, *Effective) timerFields) value {
 			Read: func(s *Settings, text string) error { return read(at(s, nowhere), text) },
 			Write: func(s *Settings) string {
 				f := at(s, nowhere)
-				return TimerWords(*f.share, *f.after)
+				return FormatTimer(*f.share, *f.after)
 			},
 		},
 		inherit: func(e *Effective, s *Settings) { inherit(at(s, e)) },

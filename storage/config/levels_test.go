@@ -36,7 +36,7 @@ func TestLevels_AgreeWithEffectiveFor_V4_064(t *testing.T) {
 		set("pool "+sub.Pools[1].Range.String(), &sub.Pools[1].Settings)
 		set("class phones", &conf.Classes[0].Settings)
 		set("class red", &conf.Classes[1].Settings)
-		set("reservation of "+keyWords(sub.Reservations[0].Keys()[0]), &sub.Reservations[0].Settings)
+		set("reservation of "+formatKey(sub.Reservations[0].Keys()[0]), &sub.Reservations[0].Settings)
 		c := compile(conf)
 		s, _ := c.SubnetOf(addr("10.67.0.1"))
 		var pool *CompiledPool

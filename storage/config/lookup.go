@@ -170,7 +170,7 @@ func (c *Compiled) Levels(sub *CompiledSubnet, pool *CompiledPool, res *Compiled
 	if res != nil {
 		name := "reservation of " + res.Address.String()
 		if len(res.Keys) > 0 {
-			name = "reservation of " + keyWords(res.Keys[0])
+			name = "reservation of " + formatKey(res.Keys[0])
 		}
 		add(name, &res.Settings)
 	}

@@ -22,17 +22,17 @@ type withoutQuorum struct {
 // The default and the bounds of without-quorum.lease. Clients retransmit up to 64 s apart, so they would lose
 // a shorter lease now and then.
 const (
-	aloneLease, aloneLeaseMin, aloneLeaseMax lease.Seconds = 600, 300, 86400
+	aloneLease, noQuorumLeaseMin, noQuorumLeaseMax lease.Seconds = 600, 300, 86400
 )
 
-// aloneLeases checks the lower bound only in a text, because the simulator plays shorter leases.
-var aloneLeases = func() form[lease.Seconds] {
-	f := spans.within("between 5m and 1d", "%s: %s", func(d lease.Seconds) bool { return d <= aloneLeaseMax })
+// noQuorumLeases checks the lower bound only in a text, because the simulator plays shorter leases.
+var noQuorumLeases = func() form[lease.Seconds] {
+	f := spans.within("between 5m and 1d", "%s: %s", func(d lease.Seconds) bool { return d <= noQuorumLeaseMax })
 	f.parse = func(s string) (lease.Seconds, error) {
 		d, err := ParseSeconds(s)
 		if _, notNumber := strconv.Atoi(s); notNumber == nil && err != nil {
 			err = errors.New(s + " has no unit: write a time between 5m and 1d, such as 10m")
-		} else if err == nil && d < aloneLeaseMin {
+		} else if err == nil && d < noQuorumLeaseMin {
 			err = errors.New(s + ": must be at least 5m, because clients retransmit up to 64s apart")
 		}
 		return d, err
@@ -42,21 +42,23 @@ var aloneLeases = func() form[lease.Seconds] {
 
 var withoutQuorumKeys = []Entry[Subnet]{
 	{
-		Key: Key{Name: "without-quorum.reservations", Default: "off", Family: IPv4Only, Since: feature.Alone,
+		Key: Key{Name: "without-quorum.reservations", Default: "off", Family: IPv4Only,
+			Since: feature.WithoutQuorum,
 			Text: "Let a node without a quorum give reserved devices their addresses, even after a restart. The " +
 				"price: if you change or remove such a reservation, its address goes to another device only " +
 				"after every node has applied the change or has been removed, and `lease` has passed."},
 		field: toggle(func(s *Subnet) *bool { return &s.WithoutQuorum.Reservations }),
 	},
 	{
-		Key: Key{Name: "without-quorum.lease", Default: "10m", Family: IPv4Only, Since: feature.Alone,
+		Key: Key{Name: "without-quorum.lease", Default: "10m", Family: IPv4Only, Since: feature.WithoutQuorum,
 			Text: "The lease time that such a node grants, unless the device's usual lease time is shorter."},
-		field: plain(aloneLeases, func(s *Subnet) *lease.Seconds { return &s.WithoutQuorum.Lease }),
+		field: plain(noQuorumLeases, func(s *Subnet) *lease.Seconds { return &s.WithoutQuorum.Lease }),
 	},
 }
 
-// ServesAlone reports whether a subnet of c has reservations that are served without a quorum. c may be nil.
-func (c *Config) ServesAlone() bool {
+// ServesWithoutQuorum reports whether a subnet of c has reservations that are served without a quorum. c may
+// be nil.
+func (c *Config) ServesWithoutQuorum() bool {
 	if c == nil {
 		return false
 	}
@@ -68,35 +70,35 @@ func (c *Config) ServesAlone() bool {
 	return false
 }
 
-// Standing returns what c promises for address a even without a quorum, or the zero Promise. c may be nil.
-// The grantees are those before the first lease.
+// Pinned returns what c promises for address a even without a quorum, or the zero Promise. c may be nil.
+// The pinned clients are those before the first lease.
 //
 // Only a device has such a promise. The clients of a place or a class change, and so may the cards behind
 // several identifiers if identity.match keeps them apart.
-func (c *Compiled) Standing(a netip.Addr) pinned.Promise {
+func (c *Compiled) Pinned(a netip.Addr) pinned.Address {
 	if c == nil || !a.Is4() {
-		return pinned.Promise{}
+		return pinned.Address{}
 	}
 	sub, ok := c.SubnetOf(a)
 	if !ok || !sub.WithoutQuorum.Reservations {
-		return pinned.Promise{}
+		return pinned.Address{}
 	}
 	r, ok := sub.ReservationAt(a)
 	if !ok || len(r.places)+len(r.Class) > 0 {
-		return pinned.Promise{}
+		return pinned.Address{}
 	}
 	m, device := sub.Link.Identity.Match, sortedSet(r.Identities())
 	apart := (m == MatchHardware || m == MatchBoth) && (len(device) > 1 || len(r.Hardware) == 0)
 	if apart || len(device) == 0 {
-		return pinned.Promise{}
+		return pinned.Address{}
 	}
-	return pinned.Promise{
+	return pinned.Address{
 		Device: device, Lease: cmp.Or(sub.WithoutQuorum.Lease, aloneLease),
-		Grantees: pinned.First(r.Hardware, r.ClientID, r.DUID),
+		Clients: pinned.First(r.Hardware, r.ClientID, r.DUID),
 	}
 }
 
-// Ranked returns the identities by which a pinned.Promise can name the client, in their order of
+// Ranked returns the identities by which a pinned.Address can name the client, in their order of
 // precedence.
 func (c *Compiled) Ranked(id *ClientIdentity) (out []string) {
 	for _, s := range c.inOrder([]step{{by: ByClientID}, {by: ByHardware}, {by: byOtherForm}}) {
@@ -107,11 +109,11 @@ func (c *Compiled) Ranked(id *ClientIdentity) (out []string) {
 
 // Forms returns k and the client identifiers that mean the same.
 func (c *Compiled) Forms(k lease.Key) []lease.Key {
-	return append(new(c.Shown(k, "", "", nil)).otherForms(), k)
+	return append(new(c.IdentityOf(k, "", "", nil)).otherForms(), k)
 }
 
-// servesAlone reports whether a subnet of l has reservations that are served without a quorum.
-func (l *Link) servesAlone() bool {
+// servesWithoutQuorum reports whether a subnet of l has reservations that are served without a quorum.
+func (l *Link) servesWithoutQuorum() bool {
 	return slices.ContainsFunc(l.Subnets, func(s *CompiledSubnet) bool { return s.WithoutQuorum.Reservations })
 }
 
@@ -122,7 +124,7 @@ func (c *Compiled) KeepsRules(next *Compiled) bool {
 		return a.Prefix == b.Prefix && a.WithoutQuorum == b.WithoutQuorum && a.counts == b.counts
 	}
 	for _, l := range c.Links {
-		if !l.servesAlone() {
+		if !l.servesWithoutQuorum() {
 			continue
 		}
 		n, stays := next.Link(l.Name)
@@ -138,7 +140,7 @@ func (c *Compiled) KeepsRules(next *Compiled) bool {
 // links with promises.
 func (c *Compiled) NewDevices(next *Compiled) (out []reservation.Record) {
 	for _, sub := range c.Subnets() {
-		if n, stays := next.Subnet(sub.Prefix); stays && sub.Link.servesAlone() {
+		if n, stays := next.Subnet(sub.Prefix); stays && sub.Link.servesWithoutQuorum() {
 			out = append(out, added(sub.Prefix, sub.Reservations, n.Reservations)...)
 		}
 	}

@@ -278,12 +278,12 @@ func (v *validator) contradictions(p netip.Prefix, levels []pathSettings) {
 	}
 	if at != "" && !is(o, mask) {
 		v.problem(at, "%s is not the mask of %s: remove the option, and clients get %s",
-			ValueWords(v.definitions, o), p, mask)
+			FormatValue(v.definitions, o), p, mask)
 	}
 	at, o = v.effectiveOption(levels, optionBroadcast)
 	if last := LastAddr(p); at != "" && p.Bits() <= 30 && !is(o, last) && !is(o, p.Addr()) && !is(o, broadcast) {
 		v.problem(at, "%s is not the broadcast address of %s: remove the option, and clients get %s",
-			ValueWords(v.definitions, o), p, last)
+			FormatValue(v.definitions, o), p, last)
 	}
 	at, o = v.effectiveOption(levels, optionRouters)
 	for data := o.Data; len(data) >= 4; data = data[4:] {

@@ -71,10 +71,10 @@ func (o *EffectiveOptions6) Option(code uint16) ([][]byte, bool) {
 	return o.Options[i].Data, true
 }
 
-// Words returns the name of a DHCPv6 option, and its value on one line in the syntax of the configuration.
-func (o Option6) Words() (name, value string) {
+// Describe returns the name of a DHCPv6 option, and its value on one line in the syntax of the configuration.
+func (o Option6) Describe() (name, value string) {
 	v := OptionValue{Code: o.Code, six: o}
-	return option6.Name(o.Code), option.Words(v.Value())
+	return option6.Name(o.Code), option.Format(v.Value())
 }
 
 // copied returns a copy that may be changed.

@@ -41,7 +41,7 @@ func TestReservationFor_OtherFormsOfAnIdentifier(t *testing.T) {
 		} {
 			at := compiled(t, c).AsOf(level)
 			s, _ := at.SubnetOf(addr("10.67.0.1"))
-			id := at.Shown(lease.ClientIDKey([]byte(tt.sent)), lease.HardwareKey(1, []byte(tt.hardware)), "", nil)
+			id := at.IdentityOf(lease.ClientIDKey([]byte(tt.sent)), lease.HardwareKey(1, []byte(tt.hardware)), "", nil)
 			got := ""
 			if r, ok := s.Link.ReservationFor(&id); ok && r.KnownBy(&id) != "" {
 				got = r.Hostname
@@ -62,7 +62,7 @@ func TestParse_ReadsWhatIsPrinted(t *testing.T) {
 				t.Fatalf("%q is printed as %q, which is read as %q, %v", want, printed, got, err)
 			}
 		}
-		same(RelayValueWords(lease.OctetsText(id)), ParseRelayValue, id)
+		same(FormatRelayValue(lease.OctetsText(id)), ParseRelayValue, id)
 		same(lease.ClientIDKey([]byte(id)).String(), ParseClientID, id)
 		same(lease.DUIDKey([]byte(id)).String(), ParseDUID, id)
 		same(lease.PrefixesKey(7, []byte(id)).String(), ParseDUID, id)

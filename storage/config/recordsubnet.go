@@ -56,7 +56,7 @@ func (c *Compiled) Planned(records *reservation.Book) *Compiled {
 	next.records = records
 	next.bySubnet = slices.Clone(c.bySubnet)
 	for _, l := range c.Links {
-		if !l.servesAlone() {
+		if !l.servesWithoutQuorum() {
 			continue
 		}
 		link := new(*l)

@@ -281,12 +281,12 @@ func (r *Reservation) SameClient(o *Reservation) bool {
 // Names describes the identifiers of r, each of which matches a client on its own. The values that make up a
 // place form one identifier.
 func (r *Reservation) Names() []string {
-	out := humanize.Each(r.Keys(), keyWords)
+	out := humanize.Each(r.Keys(), formatKey)
 	for _, d := range r.DUID {
 		out = append(out, "duid "+hex.EncodeToString(d))
 	}
 	for _, p := range r.places() {
-		out = append(out, placeWords(p))
+		out = append(out, formatRelayIdentity(p))
 	}
 	for _, name := range r.Class {
 		out = append(out, "class "+name)

@@ -55,7 +55,7 @@ func TestReservationFor_Places_V4_087(t *testing.T) {
 		{"", []string{"bots"}, "class port:39"},
 		{"\x01\x00", nil, ""},
 	} {
-		id := c.Shown(someone, "", tt.relayInfo, tt.classes)
+		id := c.IdentityOf(someone, "", tt.relayInfo, tt.classes)
 		got := ""
 		if r, ok := s.Link.ReservationFor(&id); ok {
 			got = r.Names()[0]
@@ -105,7 +105,7 @@ func TestCompile_GlobalReservation(t *testing.T) {
 		t.Errorf("reserved %v, in a pool %v, in subnet %v", ok, pooled, r.Subnet)
 	}
 	for _, k := range r.Keys {
-		id := c.Shown(k, "", "", nil)
+		id := c.IdentityOf(k, "", "", nil)
 		if d, ok := s.DeviceFor(&id); !ok || d != r {
 			t.Errorf("%v is not the device of its global reservation", k)
 		}

@@ -351,7 +351,7 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "identity.card-handover", Default: "off", Since: feature.Promise,
+		Key{Name: "identity.card-handover", Default: "off", Since: feature.FirmLeases,
 			Levels: AtTop | InNetwork | InSubnet,
 			Text: "Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, " +
 				"even if it has another DUID, for example from an installer to the installed system. These leases " +

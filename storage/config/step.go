@@ -25,15 +25,15 @@ const (
 	StepByClass           StepKind = "for"
 )
 
-// Words returns the kind and the name, without the outer steps.
-func (s *Step) Words() string { return strings.TrimPrefix(string(s.Kind)+" "+s.Name, " ") }
+// Describe returns the kind and the name, without the outer steps.
+func (s *Step) Describe() string { return strings.TrimPrefix(string(s.Kind)+" "+s.Name, " ") }
 
 // String returns the path from the top level to s, which is unique in a Config.
 func (s *Step) String() string {
 	if s.Outer == nil {
-		return s.Words()
+		return s.Describe()
 	}
-	return s.Outer.String() + ", " + s.Words()
+	return s.Outer.String() + ", " + s.Describe()
 }
 
 // Outwards yields s, and then each step that contains it. It yields nothing if s is nil.

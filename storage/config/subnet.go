@@ -256,7 +256,7 @@ func (v *validator) sharedNetworks() {
 func (v *validator) subnets() {
 	c := v.config
 	pools, reservations := 0, len(c.Reservations)
-	v.promised = make(map[netip.Addr]string)
+	v.reservedBy = make(map[netip.Addr]string)
 	for i := range c.Subnets {
 		pools, reservations = pools+len(c.Subnets[i].Pools), reservations+len(c.Subnets[i].Reservations)
 	}

@@ -214,7 +214,7 @@ type SkippedTemplate struct {
 
 // String returns the option, its template and the reason.
 func (s *SkippedTemplate) String() string {
-	return s.Name + " " + option.Words(s.Value()) + " is skipped: " + s.Why
+	return s.Name + " " + option.Format(s.Value()) + " is skipped: " + s.Why
 }
 
 // Fill returns e, which EffectiveFor has returned for these classes, with the templates and next-server: node

@@ -94,7 +94,7 @@ type validator struct {
 	classNames []string             // that guards may use, except template values
 	isClass    map[string]*Class    // the same by name
 	prefixes   []indexed[netip.Prefix]
-	promised   map[netip.Addr]string // the path of the reservation that has the address
+	reservedBy map[netip.Addr]string // the path of the reservation that has the address
 	delegated  []delegation          // by all pools
 	reserved   []reservedPrefix      // by all reservations, in file order
 }

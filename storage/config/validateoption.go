@@ -241,9 +241,9 @@ func (o *OptionDefinition) words() string {
 	return fmt.Sprintf("%d, %s", o.Code, def.Type)
 }
 
-// ValueWords returns the value of an option on one line, in the syntax of the configuration.
-func ValueWords(d *option.Definitions, o Option) string {
-	return option.Words(d.Value(d.ByCode(o.Code), o.Data, o.Space))
+// FormatValue returns the value of an option on one line, in the syntax of the configuration.
+func FormatValue(d *option.Definitions, o Option) string {
+	return option.Format(d.Value(d.ByCode(o.Code), o.Data, o.Space))
 }
 
 // The options that tell firmware that there is a boot server, and where it is (RFC 2132 §9.13, §8.4).

@@ -22,7 +22,7 @@ func (v *validator) reservations(path string, s *Subnet, prefixOK bool, outer *E
 		r := &s.Reservations[i]
 		at := path + ".reservations[" + strconv.Itoa(i) + "]"
 		v.reservation(at, link, r, outer, onLink)
-		if r.Address.IsValid() && v.promisedOnce(at, r.Address) && prefixOK {
+		if r.Address.IsValid() && v.reservedOnce(at, r.Address) && prefixOK {
 			v.reservedAddress(at+".address", r.Address, s)
 		}
 		v.reservedPrefix(at+".prefix", r.Prefix, s.Prefix)
@@ -38,7 +38,7 @@ func (v *validator) globalReservations() {
 		v.reservation(at, "", r, v.global, known)
 		v.reservedPrefix(at+".prefix", r.Prefix, netip.Prefix{})
 		switch s := v.subnetOf(r.Address); {
-		case !r.Address.IsValid() || !v.promisedOnce(at, r.Address):
+		case !r.Address.IsValid() || !v.reservedOnce(at, r.Address):
 		case s == nil:
 			v.problem(at+".address", "%s is not in any subnet: add its subnet, or correct the address", r.Address)
 		default:
@@ -92,14 +92,14 @@ func (v *validator) reservation(at, link string, r *Reservation, outer *Effectiv
 	v.settings(at, &r.Settings, outer)
 }
 
-// promisedOnce checks that no earlier reservation has address a, which the reservation at path has.
-func (v *validator) promisedOnce(path string, a netip.Addr) bool {
-	if first, taken := v.promised[a]; taken {
+// reservedOnce checks that no earlier reservation has address a, which the reservation at path has.
+func (v *validator) reservedOnce(path string, a netip.Addr) bool {
+	if first, taken := v.reservedBy[a]; taken {
 		v.problem(path+".address", "%s is already the address of %s: an address can be reserved only once", a,
 			first)
 		return false
 	}
-	v.promised[a] = path
+	v.reservedBy[a] = path
 	return true
 }
 

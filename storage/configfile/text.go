@@ -16,8 +16,8 @@ import (
 // earlier texts, accepts no more.
 const SourceLenMax = 24 << 20
 
-// Text decodes a configuration file with internal/textfile. The result goes into the replicated state, where every
-// user can read it. Text returns a problem if the file is not text or is longer than the state accepts.
+// Text decodes a configuration file with internal/textfile. The result goes into the replicated state, where
+// every user can read it. Text returns a problem if the file is not text or is longer than the state accepts.
 // Decode calls Text too, so no input bypasses these checks.
 func Text(name string, file []byte) (string, []Problem) {
 	problem := func(format string, args ...any) []Problem {

@@ -52,7 +52,7 @@ func newestSegment(t *testing.T, f *Folder) (path string, content []byte) {
 
 // TestLog_AMissingFile: the error names the file.
 func TestLog_AMissingFile(t *testing.T) {
-	f := filled(t, promisesFormat, 8)
+	f := filled(t, stableFormat, 8)
 	path, _ := newestSegment(t, f)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestLog_AMissingFile(t *testing.T) {
 // TestLog_AFlippedBitInTheMiddle: the library would mistake the damage for the end of the log, and addresses
 // that were granted after it would be given to other clients.
 func TestLog_AFlippedBitInTheMiddle(t *testing.T) {
-	for _, format := range []uint32{segmentsFormat, promisesFormat} {
+	for _, format := range []uint32{segmentsFormat, stableFormat} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			f := filled(t, format, 128)
 			path, b := newestSegment(t, f)
@@ -113,7 +113,7 @@ func copied(t *testing.T, f *Folder) *Folder {
 // TestLog_APowerCutIsNoDamage: any part of the last write may be present, with or without zeros after it.
 // Everything before that write was synced, and is intact.
 func TestLog_APowerCutIsNoDamage(t *testing.T) {
-	f := filled(t, promisesFormat, 20)
+	f := filled(t, stableFormat, 20)
 	log := openLog(t, f)
 	_, before := newestSegment(t, f)
 	entries := []*raft.Log{entry(21), entry(22), entry(23)}
@@ -200,7 +200,7 @@ func flips(t *testing.T) int {
 func TestFolder_AnyFlippedBit(t *testing.T) {
 	const want = "1 to 40, term 7, voted in 6 for n2"
 	whole := map[uint32]*Folder{}
-	for _, format := range []uint32{segmentsFormat, promisesFormat} {
+	for _, format := range []uint32{segmentsFormat, stableFormat} {
 		whole[format] = filled(t, format, 40)
 	}
 	random := rand.New(rand.NewPCG(3, 4))
@@ -227,7 +227,7 @@ func TestFolder_AnyFlippedBit(t *testing.T) {
 			t.Fatal(err)
 		}
 		what := fmt.Sprintf("format %d, %s, octet %d, bit %d", format, filepath.Base(name), at, bit)
-		opened, err := Open(f.Dir(), promisesFormat)
+		opened, err := Open(f.Dir(), stableFormat)
 		if err != nil {
 			t.Logf("%s: %v", what, err)
 			continue
@@ -239,7 +239,7 @@ func TestFolder_AnyFlippedBit(t *testing.T) {
 			continue
 		}
 		got := inLog(t, log)
-		if format < promisesFormat { // Its votes have no checksum.
+		if format < stableFormat { // Its votes have no checksum.
 			got = strings.Split(got, ",")[0] + strings.TrimPrefix(want, "1 to 40")
 		}
 		if got != want && len(opened.Warnings()) == 0 {

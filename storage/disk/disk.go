@@ -30,21 +30,21 @@ import (
 )
 
 const (
-	formatFile   = "format"
-	lockFile     = "lock"
-	logFile      = "log.db"
-	segmentsDir  = "log"
-	segmentsNew  = "log.new"
-	reserveFile  = "reserve"
-	promisesFile = "promises.db"
-	formatText   = "port67 data %d\n"
+	formatFile  = "format"
+	lockFile    = "lock"
+	logFile     = "log.db"
+	segmentsDir = "log"
+	segmentsNew = "log.new"
+	reserveFile = "reserve"
+	stableFile  = "promises.db"
+	formatText  = "port67 data %d\n"
 
 	// segmentsFormat is the first format with the log in segments. Raising a folder to this format does not
 	// convert the log, because the log is in use. The next start converts it.
 	segmentsFormat = 2
-	// promisesFormat is the first format with a separate file for the votes and the end of the log. The next
+	// stableFormat is the first format with a separate file for the votes and the end of the log. The next
 	// start creates the file.
-	promisesFormat = 3
+	stableFormat = 3
 )
 
 // The errors of opening a folder, grouped by what the caller should do.
@@ -216,7 +216,7 @@ func (f *Folder) format() (format uint32, err error) {
 		return 0, fmt.Errorf("data folder %s: %w", f.dir, err)
 	}
 	if _, err := fmt.Sscanf(string(text), formatText, &format); err != nil || format == 0 {
-		for n := uint32(promisesFormat); n > 0 && format == 0; n-- {
+		for n := uint32(stableFormat); n > 0 && format == 0; n-- {
 			if flipped(text, fmt.Appendf(nil, formatText, n)) == 1 {
 				format = n
 			}
@@ -228,8 +228,8 @@ func (f *Folder) format() (format uint32, err error) {
 			f.dir, strings.TrimSpace(string(text)), formatFile)
 	}
 	switch {
-	case f.Has(promisesFile):
-		format = max(format, promisesFormat)
+	case f.Has(stableFile):
+		format = max(format, stableFormat)
 	case f.Has(segmentsDir):
 		format = max(format, segmentsFormat)
 	}

@@ -29,14 +29,14 @@ const (
 // ErrDamaged means that stored data cannot be read beyond some position.
 var ErrDamaged = errors.New("damaged")
 
-// Room limits how much a journal may write.
-type Room int32
+// WriteLimit limits how much a journal may write.
+type WriteLimit int32
 
 // The values of Room.
 const (
-	RoomEnough Room = iota // up to the journal's limit
-	RoomTight              // up to its current size: new frames displace old ones
-	RoomNone               // nothing
+	WriteAll     WriteLimit = iota // up to the journal's limit
+	WriteLittle                    // up to its current size: new frames displace old ones
+	WriteNothing                   // nothing
 )
 
 // Journal stores frames by ascending index, in segments. When it exceeds its limit, the oldest segment is
@@ -58,7 +58,7 @@ type Journal struct {
 	gaps    uint64 // frames that gaps in pending count as lost
 	lost    loss
 	lostAll uint64 // since the journal was opened
-	room    Room
+	room    WriteLimit
 
 	// writing guards the fields below. It may be held for as long as the disk takes.
 	writing sync.Mutex
@@ -66,7 +66,7 @@ type Journal struct {
 	file    *os.File
 	size    int64 // of the newest segment
 	written Stamp // of the last frame in that segment
-	// tightLimit is the size limit during RoomTight, and otherwise 0.
+	// tightLimit is the size limit during WriteLittle, and otherwise 0.
 	tightLimit int64
 	segments   []Segment
 }
@@ -160,8 +160,8 @@ func (j *Journal) Size() int64 {
 	return j.total()
 }
 
-// SetRoom sets how much the journal may write.
-func (j *Journal) SetRoom(r Room) {
+// SetWriteLimit sets how much the journal may write.
+func (j *Journal) SetWriteLimit(r WriteLimit) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.room = r

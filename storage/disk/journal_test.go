@@ -158,7 +158,7 @@ func TestJournal_Bounded(t *testing.T) {
 		t.Errorf("oldest segment begins with %+v, its first frame is %d", oldest.First, first)
 	}
 	before := j.Size()
-	j.SetRoom(RoomTight)
+	j.SetWriteLimit(WriteLittle)
 	for range 500 {
 		index++
 		j.Append(stamp(index), body)
@@ -180,14 +180,14 @@ func TestJournal_AFullDiskLeavesAGap(t *testing.T) {
 	if err := j.Flush(false); err != nil {
 		t.Fatal(err)
 	}
-	j.SetRoom(RoomNone)
+	j.SetWriteLimit(WriteNothing)
 	for i := uint64(2); i <= 4; i++ {
 		j.Append(stamp(i), []byte("lost"))
 		if err := j.Flush(false); !errors.Is(err, errNoRoom) {
 			t.Fatalf("Flush = %v, want errNoRoom", err)
 		}
 	}
-	j.SetRoom(RoomEnough)
+	j.SetWriteLimit(WriteAll)
 	j.Append(stamp(5), []byte("five"))
 	wantTold(t, j, "1:one", "1..4 lost 3", "5:five")
 
@@ -212,12 +212,12 @@ func TestJournal_AGapThatIsLostIsPartOfTheNext(t *testing.T) {
 	if err := j.Flush(false); err != nil {
 		t.Fatal(err)
 	}
-	j.SetRoom(RoomNone)
+	j.SetWriteLimit(WriteNothing)
 	for i := uint64(2); i <= 9; i++ {
 		j.Append(stamp(i), []byte("lost"))
 		_ = j.Flush(false)
 	}
-	j.SetRoom(RoomEnough)
+	j.SetWriteLimit(WriteAll)
 	j.Append(stamp(10), []byte("ten"))
 	got := told(t, j)
 	if len(got) != 3 || !strings.HasPrefix(got[1], "1..9 lost") {

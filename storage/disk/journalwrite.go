@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errNoRoom is the error for frames that are lost because of RoomNone.
+// errNoRoom is the error for frames that are lost because of WriteNothing.
 var errNoRoom = errors.New("the disk is nearly full")
 
 // Flush writes the buffered frames. If durable is true, everything written so far survives a crash. Frames
@@ -30,7 +30,7 @@ func (j *Journal) Flush(durable bool) error {
 		return j.sync(durable)
 	}
 	var err error
-	if room == RoomNone {
+	if room == WriteNothing {
 		err = errNoRoom
 	} else {
 		j.health.Begin()
@@ -45,7 +45,7 @@ func (j *Journal) Flush(durable bool) error {
 	return fmt.Errorf("journal: %w", err)
 }
 
-// Err returns the reason why the last write has failed, or nil. With RoomNone, no write is attempted.
+// Err returns the reason why the last write has failed, or nil. With WriteNothing, no write is attempted.
 func (j *Journal) Err() error { return j.health.Err() }
 
 func (j *Journal) sync(durable bool) error {
@@ -72,7 +72,7 @@ func (j *Journal) forget(frames, gaps uint64) {
 }
 
 // write appends a batch to the newest segment, or to a new segment if the newest is full.
-func (j *Journal) write(batch []byte, room Room) error {
+func (j *Journal) write(batch []byte, room WriteLimit) error {
 	limit := j.limitFor(room)
 	if j.file == nil || j.size > 0 && j.size+int64(len(batch)) > j.segmentMax() {
 		if err := j.begin(); err != nil {
@@ -100,10 +100,10 @@ func (j *Journal) write(batch []byte, room Room) error {
 	return nil
 }
 
-// limitFor returns the size limit for the next write. It remembers the size at which RoomTight has begun,
+// limitFor returns the size limit for the next write. It remembers the size at which WriteLittle has begun,
 // because a limit that followed the current size would fall with each deleted segment.
-func (j *Journal) limitFor(room Room) int64 {
-	if room != RoomTight {
+func (j *Journal) limitFor(room WriteLimit) int64 {
+	if room != WriteLittle {
 		j.tightLimit = 0
 		return j.limit
 	}

@@ -17,7 +17,7 @@ var errLost = errors.New("the data folder was emptied or moved")
 // not among them, because compaction deletes segments.
 func (f *Folder) noteLogFiles() {
 	f.logFiles = map[string]fs.FileInfo{}
-	for _, name := range []string{logFile, promisesFile, filepath.Join(segmentsDir, metadb.FileName)} {
+	for _, name := range []string{logFile, stableFile, filepath.Join(segmentsDir, metadb.FileName)} {
 		info, err := os.Stat(f.Path(name))
 		if err == nil { // Each format has only some of the files.
 			f.logFiles[name] = info

@@ -56,7 +56,7 @@ func TestLost(t *testing.T) {
 		"without its lock": {func(dir string) error { return os.Remove(filepath.Join(dir, lockFile)) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, format := range []uint32{1, segmentsFormat, promisesFormat} {
+			for _, format := range []uint32{1, segmentsFormat, stableFormat} {
 				f, err := Create(filepath.Join(t.TempDir(), "data"), format)
 				must(t, err)
 				log := openLog(t, f)
@@ -71,11 +71,11 @@ func TestLost(t *testing.T) {
 }
 
 func TestLost_NotByTheNodeItself(t *testing.T) {
-	f := filled(t, promisesFormat, 1)
+	f := filled(t, stableFormat, 1)
 	log := openLog(t, f)
 	defer log.Close()
 	crossSegments(t, log, 2)
-	must(t, log.DeleteRange(1, 2), log.DeleteRange(3, 3), f.Raise(promisesFormat+1), f.Replace("old", nil))
+	must(t, log.DeleteRange(1, 2), log.DeleteRange(3, 3), f.Raise(stableFormat+1), f.Replace("old", nil))
 	if f.Lost() {
 		t.Error("the folder is lost after a compaction and a replacement")
 	}
@@ -83,7 +83,7 @@ func TestLost_NotByTheNodeItself(t *testing.T) {
 
 // A failed write would stop the node, whose memory may be the last copy of the state.
 func TestLost_TheLogContinuesInAnEmptiedFolder(t *testing.T) {
-	f := filled(t, promisesFormat, 1)
+	f := filled(t, stableFormat, 1)
 	log := openLog(t, f)
 	defer log.Close()
 	must(t, empty(f.Dir()))
@@ -92,7 +92,7 @@ func TestLost_TheLogContinuesInAnEmptiedFolder(t *testing.T) {
 }
 
 func TestLost_AMovedFolderStaysComplete(t *testing.T) {
-	f := filled(t, promisesFormat, 1)
+	f := filled(t, stableFormat, 1)
 	log := openLog(t, f)
 	snapshots, err := f.Snapshots(hclog.NewNullLogger())
 	must(t, err)

@@ -40,7 +40,7 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 		return nil, err
 	}
 	p, lost := hardState{Kept: kept}, error(nil)
-	if format >= promisesFormat {
+	if format >= stableFormat {
 		p, lost = f.loadHardState(kept)
 	} else if kept == nil {
 		lost = wrong
@@ -76,8 +76,8 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 	for _, e := range found.newest() {
 		log.sums.put(e.index, e.sum)
 	}
-	if format >= promisesFormat {
-		log.promises, err = f.openStableStore(p, log.meta.SetStable)
+	if format >= stableFormat {
+		log.stable, err = f.openStableStore(p, log.meta.SetStable)
 	}
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

@@ -40,7 +40,7 @@ func indexesOf(entries []*raft.Log) (indexes []uint64) {
 // Remains reads the log after the snapshot in every format, also before a conversion.
 func TestRemains_EveryFormat(t *testing.T) {
 	folders := map[string]*Folder{"raised, but not converted": older(t, 1, 2, 3, 4)}
-	for format := uint32(1); format <= promisesFormat; format++ {
+	for format := uint32(1); format <= stableFormat; format++ {
 		folders[fmt.Sprint("format ", format)] = filled(t, format, 4)
 	}
 	for name, f := range folders {
@@ -56,7 +56,7 @@ func TestRemains_EveryFormat(t *testing.T) {
 }
 
 func TestRemains_ADamagedSnapshotIsSkipped(t *testing.T) {
-	f := filled(t, promisesFormat, 4)
+	f := filled(t, stableFormat, 4)
 	snapshotAt(t, f, 1)
 	snapshotAt(t, f, 3)
 	newest, err := f.covered()
@@ -72,7 +72,7 @@ func TestRemains_ADamagedSnapshotIsSkipped(t *testing.T) {
 }
 
 func TestRemains_DamageIsReported(t *testing.T) {
-	f := filled(t, promisesFormat, 5)
+	f := filled(t, stableFormat, 5)
 	path, b := newestSegment(t, f)
 	rows, _ := readBatchRuns(b)
 	b[rows[0].entries[2].at-batchAlign] ^= 4

@@ -31,7 +31,7 @@ func (f *Folder) Replace(old string, files map[string][]byte, aside ...string) e
 // replace implements Replace. before is called before each change on the disk, so that tests can simulate a
 // power cut.
 func (f *Folder) replace(old string, files map[string][]byte, aside []string, before func() error) error {
-	lines := append([]string{asidePrefix + old, logFile, segmentsDir, promisesFile, snapshotsDir}, aside...)
+	lines := append([]string{asidePrefix + old, logFile, segmentsDir, stableFile, snapshotsDir}, aside...)
 	for name := range files {
 		if slices.Contains(lines, name) || name == asideList {
 			return fmt.Errorf("data folder %s: %s: cannot be both set aside and written", f.dir, name)

@@ -34,10 +34,10 @@ const (
 // segments is a log in append-only files. Each batch of entries takes one write and one sync.
 type segments struct {
 	*wal.WAL
-	root     *os.Root           // the folder of the segments
-	meta     *metadb.BoltMetaDB // the list of segments; before promisesFormat also the votes
-	sums     sums
-	promises *stableStore // nil before promisesFormat
+	root   *os.Root           // the folder of the segments
+	meta   *metadb.BoltMetaDB // the list of segments; before stableFormat also the votes
+	sums   sums
+	stable *stableStore // nil before stableFormat
 }
 
 func openSegments(dir string, logger hclog.Logger) (*segments, error) {
@@ -68,8 +68,8 @@ func (s *segments) Close() error {
 	if last, _ := s.LastIndex(); last > 0 { // An error means that the log is already closed.
 		err = s.WAL.DeleteRange(0, 0)
 	}
-	if s.promises != nil {
-		err = errors.Join(err, s.promises.close())
+	if s.stable != nil {
+		err = errors.Join(err, s.stable.close())
 	}
 	return errors.Join(err, s.WAL.Close(), s.meta.Close(), s.root.Close())
 }
@@ -112,8 +112,8 @@ func (s *segments) StoreLogs(entries []*raft.Log) error {
 	for _, e := range entries {
 		s.sums.put(e.Index, sumOf(e))
 	}
-	if s.promises != nil {
-		s.promises.stored.Store(entries[len(entries)-1].Index)
+	if s.stable != nil {
+		s.stable.stored.Store(entries[len(entries)-1].Index)
 	}
 	return nil
 }
@@ -124,8 +124,8 @@ func (s *segments) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return err
 	}
-	if s.promises != nil && to >= last {
-		if err := s.promises.lowerReached(from); err != nil {
+	if s.stable != nil && to >= last {
+		if err := s.stable.lowerReached(from); err != nil {
 			return err
 		}
 	}
@@ -138,18 +138,18 @@ func (s *segments) DeleteRange(from, to uint64) error {
 
 // Set is part of raft.StableStore.
 func (s *segments) Set(key, value []byte) error {
-	if s.promises == nil { // One flipped bit can roll the database back by one change, so write twice.
+	if s.stable == nil { // One flipped bit can roll the database back by one change, so write twice.
 		return errors.Join(s.WAL.Set(key, value), s.WAL.Set(key, value))
 	}
-	return s.promises.set(key, value)
+	return s.stable.set(key, value)
 }
 
 // Get is part of raft.StableStore.
 func (s *segments) Get(key []byte) ([]byte, error) {
-	if s.promises == nil {
+	if s.stable == nil {
 		return s.WAL.Get(key)
 	}
-	return s.promises.get(key), nil
+	return s.stable.get(key), nil
 }
 
 // SetUint64 is part of raft.StableStore.

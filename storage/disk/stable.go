@@ -20,10 +20,10 @@ const (
 	// markEvery is the interval at which the end of the stored log is recorded.
 	markEvery = time.Second
 
-	// keyPromises is the database key of the hard state, and keyTerm the key of the term within it.
-	keyPromises = "promises"
-	keyTerm     = "CurrentTerm"
-	confBucket  = "conf" // the bucket of raft-boltdb for everything but the log
+	// keyStable is the database key of the hard state, and keyTerm the key of the term within it.
+	keyStable  = "promises"
+	keyTerm    = "CurrentTerm"
+	confBucket = "conf" // the bucket of raft-boltdb for everything but the log
 )
 
 // hardState is the state that a node has reported to other nodes and must not forget.
@@ -66,38 +66,38 @@ type stableStore struct {
 // loadHardState returns the newer of the two copies of the hard state. If the folder's format was just
 // raised, the votes are still in the database with the list of segments, whose values are passed in kept.
 func (f *Folder) loadHardState(kept map[string][]byte) (hardState, error) {
-	second, ok := decodeHardState(kept[keyPromises])
-	all, err := readBolt(f.Path(promisesFile))
-	first, good := decodeHardState(all[confBucket][keyPromises])
+	second, ok := decodeHardState(kept[keyStable])
+	all, err := readBolt(f.Path(stableFile))
+	first, good := decodeHardState(all[confBucket][keyStable])
 	switch {
 	case good && (!ok || first.Count >= second.Count):
 		return first, nil
 	case ok:
 		return second, nil
-	case errors.Is(err, fs.ErrNotExist) && kept[keyPromises] == nil:
+	case errors.Is(err, fs.ErrNotExist) && kept[keyStable] == nil:
 		return hardState{Kept: maps.Clone(kept)}, nil
 	}
-	return hardState{}, fmt.Errorf("%s: %w", promisesFile, ErrDamaged)
+	return hardState{}, fmt.Errorf("%s: %w", stableFile, ErrDamaged)
 }
 
 // openStableStore recreates the database with p, and starts to record the end of the stored log.
 func (f *Folder) openStableStore(p hardState, second func(key, value []byte) error) (*stableStore, error) {
-	f.made(promisesFile)
+	f.made(stableFile)
 	if p.Kept == nil {
 		p.Kept = map[string][]byte{}
 	}
 	p.Count++
-	if err := writeBolt(f.Path(promisesFile), buckets{confBucket: {keyPromises: p.encode()}}); err != nil {
+	if err := writeBolt(f.Path(stableFile), buckets{confBucket: {keyStable: p.encode()}}); err != nil {
 		return nil, err
 	}
 	db, err := raftboltdb.New(raftboltdb.Options{
-		Path:        f.Path(promisesFile),
+		Path:        f.Path(stableFile),
 		BoltOptions: &bbolt.Options{Timeout: time.Second},
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := second([]byte(keyPromises), p.encode()); err != nil {
+	if err := second([]byte(keyStable), p.encode()); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	out := &stableStore{db: db, second: second, now: p, end: make(chan struct{}), ended: make(chan struct{})}
@@ -128,14 +128,14 @@ func (p *stableStore) set(key, value []byte) error {
 func (p *stableStore) writeBoth(next hardState) error {
 	second, copied := next, make(chan error, 1)
 	second.Count++
-	go func() { copied <- p.second([]byte(keyPromises), second.encode()) }()
+	go func() { copied <- p.second([]byte(keyStable), second.encode()) }()
 	return errors.Join(p.write(next), <-copied)
 }
 
 // write stores next as the current state. The caller holds mu.
 func (p *stableStore) write(next hardState) error {
 	next.Count++
-	if err := p.db.Set([]byte(keyPromises), next.encode()); err != nil {
+	if err := p.db.Set([]byte(keyStable), next.encode()); err != nil {
 		return err
 	}
 	p.now = next

@@ -16,7 +16,7 @@ import (
 func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 	const want = "1 to 5, term 7, voted in 6 for n2"
 	older := filled(t, segmentsFormat, 5)
-	if err := older.Raise(promisesFormat); err != nil {
+	if err := older.Raise(stableFormat); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -24,11 +24,11 @@ func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 		crash func(f *Folder) error
 	}{
 		{"not cut short", func(*Folder) error { return nil }},
-		{"half a file", func(f *Folder) error { return os.WriteFile(f.Path(promisesFile+".new"), []byte("half"), 0o600) }},
+		{"half a file", func(f *Folder) error { return os.WriteFile(f.Path(stableFile+".new"), []byte("half"), 0o600) }},
 		{"before it stands a second time", func(f *Folder) error {
 			_, kept, err := readList(f.Path(segmentsDir))
 			if err == nil {
-				err = writeBolt(f.Path(promisesFile), buckets{confBucket: {keyPromises: hardState{Kept: kept}.encode()}})
+				err = writeBolt(f.Path(stableFile), buckets{confBucket: {keyStable: hardState{Kept: kept}.encode()}})
 			}
 			return err
 		}},
@@ -60,7 +60,7 @@ func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 // A follower removes uncommitted entries. If it then crashes, its log is shorter than it was before, which is
 // not damage.
 func TestPromises_WhatIsTakenBackIsNotMissing(t *testing.T) {
-	f := filled(t, promisesFormat, 20)
+	f := filled(t, stableFormat, 20)
 	log := openLog(t, f)
 	if err := log.DeleteRange(11, 20); err != nil {
 		t.Fatal(err)
@@ -109,7 +109,7 @@ func TestPromises_ALogThatEndsEarlier(t *testing.T) {
 		{"the log is gone", func(path string, _ []byte) error { return os.RemoveAll(filepath.Dir(path)) }, 1, 20},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := filled(t, promisesFormat, 20)
+			f := filled(t, stableFormat, 20)
 			if err := c.lose(newestSegment(t, f)); err != nil {
 				t.Fatal(err)
 			}
@@ -127,8 +127,8 @@ func TestPromises_ALogThatEndsEarlier(t *testing.T) {
 // TestPromises_AreKeptInTwoPlaces: a node that forgets a vote may vote again.
 func TestPromises_AreKeptInTwoPlaces(t *testing.T) {
 	const want = "1 to 5, term 7, voted in 6 for n2"
-	whole := filled(t, promisesFormat, 5)
-	for _, name := range []string{promisesFile, segmentsDir + "/wal-meta.db"} {
+	whole := filled(t, stableFormat, 5)
+	for _, name := range []string{stableFile, segmentsDir + "/wal-meta.db"} {
 		f := copied(t, whole)
 		if err := os.WriteFile(f.Path(name), []byte("nothing that makes sense"), 0o600); err != nil {
 			t.Fatal(err)
@@ -152,7 +152,7 @@ func big(index uint64) *raft.Log {
 
 // TestLog_SeveralSegments: the behaviour at segment boundaries.
 func TestLog_SeveralSegments(t *testing.T) {
-	f, err := Create(filepath.Join(t.TempDir(), "data"), promisesFormat)
+	f, err := Create(filepath.Join(t.TempDir(), "data"), stableFormat)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -235,7 +235,7 @@ func flip(path string, at int) error {
 
 // TestLog_AnEntryThatIsDamagedLater: the library would send it to another node, or apply it.
 func TestLog_AnEntryThatIsDamagedLater(t *testing.T) {
-	f := filled(t, promisesFormat, 20)
+	f := filled(t, stableFormat, 20)
 	log := openLog(t, f)
 	defer log.Close()
 	path, b := newestSegment(t, f)

@@ -15,7 +15,7 @@ import (
 
 // members is a cluster of n1, n2 and n3, as n1 sees it.
 type members struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	t      *testing.T
 	silent []string // not responding
 	behind []string // seem alive, but confirm nothing
@@ -23,7 +23,7 @@ type members struct {
 
 func newMembers(t *testing.T, config string) *members {
 	t.Helper()
-	m := &members{Alone: storagetest.New(), t: t}
+	m := &members{NoQuorum: storagetest.New(), t: t}
 	err := m.Found("test", storagetest.Member("n1", "192.0.2.1"), storagetest.Member("n2", "192.0.2.2"),
 		storagetest.Member("n3", "192.0.2.3"))
 	if err != nil {

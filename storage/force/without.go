@@ -20,7 +20,7 @@ func Without(c Cluster, a netip.Addr, names []string) (Cluster, error) {
 	var alone bool
 	c.Read(func(v storage.View) {
 		members = slices.Clone(v.Nodes())
-		alone = servedAlone(v, a)
+		alone = servedWithoutQuorum(v, a)
 	})
 	if alone {
 		return nil, fmt.Errorf("%v falls under without-quorum, so node %s may give it to the old device at any "+
@@ -40,8 +40,8 @@ func Without(c Cluster, a netip.Addr, names []string) (Cluster, error) {
 	return rest, nil
 }
 
-// servedAlone reports whether the subnet of a has without-quorum, or a member may still believe so.
-func servedAlone(v storage.View, a netip.Addr) bool {
+// servedWithoutQuorum reports whether the subnet of a has without-quorum, or a member may still believe so.
+func servedWithoutQuorum(v storage.View, a netip.Addr) bool {
 	if v.Config() == nil {
 		return false
 	}

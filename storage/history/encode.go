@@ -73,7 +73,7 @@ func (e *Event) Encode() []byte {
 	case !e.What.OfLease():
 		l = lease.Lease{Client: lease.Key(e.Node), Start: lease.Instant(e.Revision), Hostname: e.Comment}
 	}
-	return appendEvent(nil, e.What, &l, e.Told, e.Author)
+	return appendEvent(nil, e.What, &l, e.AckedTime, e.Author)
 }
 
 // Raw is an encoded event. It refers to the bytes that it was read from.
@@ -147,10 +147,11 @@ func (r *Raw) Event() Event {
 	addr, bits := r.place()
 	return Event{
 		What: EventKind(r.fixed[0]), HType: r.fixed[1],
-		Told:   lease.Seconds(binary.BigEndian.Uint32(r.fixed[2:])),
-		Start:  lease.Instant(binary.BigEndian.Uint64(r.fixed[6:])),
-		Booked: lease.Instant(binary.BigEndian.Uint64(r.fixed[14:])),
-		Addr:   addr, Bits: bits, Client: lease.Key(r.client), CHAddr: string(r.chaddr), Hostname: string(r.host),
+		AckedTime: lease.Seconds(binary.BigEndian.Uint32(r.fixed[2:])),
+		Start:     lease.Instant(binary.BigEndian.Uint64(r.fixed[6:])),
+		Booked:    lease.Instant(binary.BigEndian.Uint64(r.fixed[14:])),
+		Addr:      addr, Bits: bits, Client: lease.Key(r.client), CHAddr: string(r.chaddr),
+		Hostname:  string(r.host),
 		RelayInfo: string(r.relayInfo), Author: string(r.author),
 	}
 }

@@ -59,7 +59,7 @@ type Event struct {
 	CHAddr    string
 	Hostname  string
 	RelayInfo string
-	Told      lease.Seconds // lease time in the ACK
+	AckedTime lease.Seconds // lease time in the ACK
 	Start     lease.Instant // when the client got the address
 	Booked    lease.Instant // end of the booking after the event
 	Author    string        // the operator who caused the event, or empty
@@ -88,18 +88,18 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 		switch c := storage.Bare(e.Commands[i]).(type) {
 		case storage.Offer:
 			if l.Status == lease.Offered && l.Last == clock {
-				body = appendEvent(body, Offered, l, r.Told, "")
+				body = appendEvent(body, Offered, l, r.AckedTime, "")
 			}
 		case storage.Bind:
 			if !r.Repeated {
-				body = appendEvent(body, boundOrRenewed(l, clock), l, r.Told, "")
+				body = appendEvent(body, boundOrRenewed(l, clock), l, r.AckedTime, "")
 			}
 			for j := range r.Left {
 				body = appendEvent(body, Released, &r.Left[j], 0, "")
 			}
 		case storage.Extend:
 			if c.Booted == 0 {
-				body = appendEvent(body, Renewed, l, r.Told, "")
+				body = appendEvent(body, Renewed, l, r.AckedTime, "")
 			}
 		case storage.Release:
 			if fresh {

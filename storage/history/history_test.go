@@ -77,7 +77,7 @@ func TestAppend_EveryCommand(t *testing.T) {
 	event := func(w EventKind, told lease.Seconds, author string) []Event {
 		return []Event{{
 			What: w, Addr: address, Client: laptop.Client, HType: 1, CHAddr: string(octets), Hostname: "laptop",
-			RelayInfo: "\x01\x02ab", Told: told, Start: 100, Booked: 7300, Author: author,
+			RelayInfo: "\x01\x02ab", AckedTime: told, Start: 100, Booked: 7300, Author: author,
 		}}
 	}
 	offered := with(func(l *lease.Lease) { l.Status = lease.Offered })
@@ -88,14 +88,14 @@ func TestAppend_EveryCommand(t *testing.T) {
 		result  storage.Result
 		want    []Event
 	}{
-		{"bind", 100, storage.Bind{}, storage.Result{Lease: laptop, Told: 3600}, event(Bound, 3600, "")},
-		{"bind again", 200, storage.Bind{}, storage.Result{Lease: laptop, Told: 1800}, event(Renewed, 1800, "")},
+		{"bind", 100, storage.Bind{}, storage.Result{Lease: laptop, AckedTime: 3600}, event(Bound, 3600, "")},
+		{"bind again", 200, storage.Bind{}, storage.Result{Lease: laptop, AckedTime: 1800}, event(Renewed, 1800, "")},
 		{"V4-086 bind that leaves another", 200, storage.Bind{},
-			storage.Result{Lease: laptop, Told: 1800, Left: []lease.Lease{laptop}},
+			storage.Result{Lease: laptop, AckedTime: 1800, Left: []lease.Lease{laptop}},
 			append(event(Renewed, 1800, ""), event(Released, 0, "")...)},
 		{"bind refused", 100, storage.Bind{}, storage.Result{Refusal: storage.InUse}, nil},
-		{"extend", 200, storage.Extend{}, storage.Result{Lease: laptop, Told: 60}, event(Renewed, 60, "")},
-		{"offer", 100, storage.Offer{}, storage.Result{Lease: offered, Told: 5}, event(Offered, 5, "")},
+		{"extend", 200, storage.Extend{}, storage.Result{Lease: laptop, AckedTime: 60}, event(Renewed, 60, "")},
+		{"offer", 100, storage.Offer{}, storage.Result{Lease: offered, AckedTime: 5}, event(Offered, 5, "")},
 		{"offer of the own address", 100, storage.Offer{}, storage.Result{Lease: laptop}, nil},
 		{"offer repeated", 110, storage.Offer{}, storage.Result{Lease: offered}, nil},
 		{"release", 100, storage.Release{}, storage.Result{Lease: laptop}, event(Released, 0, "")},

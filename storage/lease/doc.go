@@ -5,7 +5,7 @@
 //
 //	lease.go key.go instant.go  leases, client identities, and cluster time
 //	machines.go                 the machines that have used a lease
-//	calendar.go  the dates of past instants
+//	calendar.go                 the dates of past instants
 //	encode.go                   the encoding of a lease for snapshots and digests
 //	table.go                    the table of all leases, and their expiry
 //	records.go                  the leases themselves, by address; copied on write
@@ -16,7 +16,7 @@
 //	bucket.go                   the division of clients and addresses among the nodes
 //	names.go client.go          leases by client, and by machine
 //	index.go facet.go           leases by the other values that relay agents query
-//	sift.go signature.go                    the search for the leases with a name or an identifier
+//	sift.go signature.go        the search for the leases with a name or an identifier
 //	count.go                    counts of leases by key and by range
 //	fork.go                     private tables that share their data with a frozen table
 //	check.go                    consistency checks of the indexes, for tests

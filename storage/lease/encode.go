@@ -17,7 +17,7 @@ func (l *Lease) Append(b []byte) []byte {
 	for _, i := range [...]Instant{l.Booked, l.Reusable, l.Withheld, l.Start, l.Last} {
 		b = binary.AppendVarint(b, int64(i))
 	}
-	b = binary.AppendUvarint(b, uint64(l.Told))
+	b = binary.AppendUvarint(b, uint64(l.AckedTime))
 	b = append(b, l.HType)
 	b = appendText(b, l.CHAddr)
 	b = appendText(b, l.Hostname)
@@ -170,9 +170,9 @@ func (p *parser) lease() (l Lease) {
 	}
 	told := p.uvarint()
 	if told > uint64(Infinite) {
-		p.fail(errTold)
+		p.fail(errAckedTime)
 	}
-	l.Told = Seconds(told)
+	l.AckedTime = Seconds(told)
 	l.HType = p.octet()
 	l.CHAddr, l.Hostname, l.RelayInfo, l.Counted, l.Class = p.text(), p.text(), p.text(), p.text(), p.text()
 	flags := p.octet()
@@ -233,14 +233,14 @@ func (p *parser) instant() Instant {
 }
 
 var (
-	errCutOff  = errors.New("cut off")
-	errAddress = errors.New("address: neither 4 nor 16 octets")
-	errStatus  = errors.New("status: unknown")
-	errTold    = errors.New("lease time: more than 32 bits")
-	errFlags   = errors.New("flags: unknown")
-	errXID     = errors.New("transaction ID: 0 is never encoded")
-	errPrefix  = errors.New("prefix: cannot be delegated")
-	errNumber  = errors.New("number: not in its shortest encoding")
+	errCutOff    = errors.New("cut off")
+	errAddress   = errors.New("address: neither 4 nor 16 octets")
+	errStatus    = errors.New("status: unknown")
+	errAckedTime = errors.New("lease time: more than 32 bits")
+	errFlags     = errors.New("flags: unknown")
+	errXID       = errors.New("transaction ID: 0 is never encoded")
+	errPrefix    = errors.New("prefix: cannot be delegated")
+	errNumber    = errors.New("number: not in its shortest encoding")
 )
 
 func (p *parser) fail(err error) {

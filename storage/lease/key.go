@@ -162,13 +162,13 @@ func (k Key) String() string {
 		return text
 	}
 	if htype, addr, ok := k.Hardware(); ok {
-		return "hw:" + strconv.Itoa(int(htype)) + ":" + HardwareWords(addr)
+		return "hw:" + strconv.Itoa(int(htype)) + ":" + FormatHardware(addr)
 	}
 	return "id:" + hex.EncodeToString([]byte(k[1:]))
 }
 
-// HardwareWords returns a hardware address as pairs of hex digits with colons between them.
-func HardwareWords(addr []byte) string {
+// FormatHardware returns a hardware address as pairs of hex digits with colons between them.
+func FormatHardware(addr []byte) string {
 	b := make([]byte, 0, 3*len(addr))
 	for i, o := range addr {
 		if i > 0 {

@@ -94,9 +94,9 @@ type Lease struct {
 
 	Start Instant // when Client got the address
 	// Claimed is the time of a later boot with which Client claimed its DNS name again, or 0 (feature level 9).
-	Claimed Instant
-	Last    Instant // time of the last message from Client that went through the log
-	Told    Seconds // lease time in the last ACK that went through the log
+	Claimed   Instant
+	Last      Instant // time of the last message from Client that went through the log
+	AckedTime Seconds // lease time in the last ACK that went through the log
 
 	// XID is the transaction ID of the last exchange with Client that went through the log, if Client can be
 	// told to renew (RFC 6704 §3.1.1). Otherwise it is 0.
@@ -170,7 +170,7 @@ func (l *Lease) FreeFrom() Instant { return max(l.Reusable, l.Withheld) }
 
 // Remaining returns the remaining lease time according to the last ACK that went through the log. The client
 // may have been given more since then, within the booking.
-func (l *Lease) Remaining(now Instant) Seconds { return now.Until(l.Last.Add(l.Told)) }
+func (l *Lease) Remaining(now Instant) Seconds { return now.Until(l.Last.Add(l.AckedTime)) }
 
 // StatusAt returns the status at now: a lease whose booking, hold or quarantine has passed is Expired.
 func (l *Lease) StatusAt(now Instant) Status {

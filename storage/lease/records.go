@@ -30,10 +30,10 @@ const (
 	sets
 )
 
-// stored is a record with its clues, which a search tests without accessing the record.
+// stored is a record with its signatures, which a search tests without accessing the record.
 type stored struct {
-	record string
-	clues  Signature
+	record    string
+	signature Signature
 }
 
 // record6 is an IPv6 lease, keyed by its first address. The prefix length is stored next to the record, so

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// clues returns the union of the clues by which a search finds l.
-func (l *Lease) clues() Signature {
+// signature returns the union of the signatures by which a search finds l.
+func (l *Lease) signature() Signature {
 	for i := range len(l.Hostname) {
 		if l.Hostname[i] >= utf8.RuneSelf {
 			return AnySignature // Only the search knows which other spellings are equal.
@@ -19,13 +19,13 @@ func (l *Lease) clues() Signature {
 		OctetsSignature(l.CHAddr) | OctetsSignature(cmp.Or(l.Client.DUID(), string(l.Client)))
 }
 
-// siftMax is the number of leases whose clues one call of Sift tests.
+// siftMax is the number of leases whose signatures one call of Sift tests.
 const siftMax = 8192
 
 // Sift appends the leases that fit wanted to found, in ascending order from address from. A lease has the
-// clues of its host name, circuit ID, remote ID and hardware address, and of its DUID or else its Key. Sift
-// stops after a bounded amount of work, or when found is full. next is the address at which to continue, or
-// the zero Addr at the end.
+// signatures of its host name, circuit ID, remote ID and hardware address, and of its DUID or else its Key.
+// Sift stops after a bounded amount of work, or when found is full. next is the address at which to continue,
+// or the zero Addr at the end.
 func (t *Table) Sift(found []Lease, wanted Signatures, from netip.Addr) (_ []Lease, next netip.Addr) {
 	left := siftMax
 	for run := range t.leases.runs(from) {
@@ -34,7 +34,7 @@ func (t *Table) Sift(found []Lease, wanted Signatures, from netip.Addr) (_ []Lea
 				return found, read(s.record).Addr
 			}
 			left--
-			if wanted.Fits(s.clues) {
+			if wanted.Fits(s.signature) {
 				found = append(found, read(s.record))
 			}
 		}

@@ -7,20 +7,21 @@ import (
 )
 
 // This file lets a search skip nearly all leases without reading them (design/admin.md#searching). The
-// clue of a value is a few bits of a word, and a lease is stored with the union of the clues of its values,
-// as in a Bloom filter. A lease that lacks a clue lacks the value. A lease that has the clue must still be
-// compared with the value.
+// signature of a value is a few bits of a word, and a lease is stored with the union of the signatures of its
+// values, as in a Bloom filter. A lease that lacks a signature lacks the value. A lease that has the
+// signature must still be compared with the value.
 
-// Signature is one clue, or the union of several clues. The clue of an empty value is 0, which fits every lease.
+// Signature is one signature, or the union of several signatures. The signature of an empty value is 0, which
+// fits every lease.
 type Signature uint64
 
-// AnySignature is the union of all clues.
+// AnySignature is the union of all signatures.
 const AnySignature = ^Signature(0)
 
-// OctetsSignature returns the clue of an identifier.
+// OctetsSignature returns the signature of an identifier.
 func OctetsSignature(octets string) Signature { return of(octets, 0) }
 
-// TextSignature returns the clue of a text. It ignores the case of ASCII letters.
+// TextSignature returns the signature of a text. It ignores the case of ASCII letters.
 func TextSignature(text string) Signature { return of(text, 'a'-'A') }
 
 // NameSignature is like OfText, but also ignores the domain of a host name.
@@ -31,8 +32,8 @@ func NameSignature(name string) Signature {
 	return TextSignature(name)
 }
 
-// of chooses six bits, so a lease with five values has the clue of another value in 0.3 % of all cases. The
-// hash may be weak, because a collision costs only the reading of a lease.
+// of chooses six bits, so a lease with five values has the signature of another value in 0.3 % of all cases.
+// The hash may be weak, because a collision costs only the reading of a lease.
 func of(value string, ignored byte) Signature {
 	if value == "" {
 		return 0
@@ -47,13 +48,13 @@ func of(value string, ignored byte) Signature {
 	return 1<<(h>>58) | 1<<(h>>52&63) | 1<<(h>>46&63) | 1<<(h>>40&63) | 1<<(h>>34&63) | 1<<(h>>28&63)
 }
 
-// setMax is the number of clues whose tests cost as much as reading a lease.
+// setMax is the number of signatures whose tests cost as much as reading a lease.
 const setMax = 128
 
-// Signatures holds the clues of the values that a search wants.
+// Signatures holds the signatures of the values that a search wants.
 type Signatures []Signature
 
-// Add adds a clue. A Set with too many clues stops growing, and then fits every lease.
+// Add adds a signature. A Set with too many signatures stops growing, and then fits every lease.
 func (s *Signatures) Add(c Signature) {
 	switch {
 	case len(*s) > setMax || slices.Contains(*s, c):
@@ -64,7 +65,7 @@ func (s *Signatures) Add(c Signature) {
 	}
 }
 
-// Fits reports whether a union contains one of the clues.
+// Fits reports whether a union contains one of the signatures.
 func (s Signatures) Fits(union Signature) bool {
 	for _, c := range s {
 		if union&c == c {

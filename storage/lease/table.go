@@ -172,7 +172,7 @@ func (t *Table) put(l *Lease, record string) {
 		t.makeRoom(l)
 		t.units.set(unitOf(l.Addr, l.Bits), l.Bits, t.sets(l), t.owner)
 	}
-	before := t.leases.put(l.Addr, l.Bits, stored{record, l.clues()}, t.sets(l))
+	before := t.leases.put(l.Addr, l.Bits, stored{record, l.signature()}, t.sets(l))
 	if before == record {
 		return
 	}

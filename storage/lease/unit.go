@@ -46,8 +46,8 @@ func ValidPrefix(a netip.Addr, bits uint8) bool {
 	return a.Is6() && bits > 0 && bits < addressLength && unitOf(a, bits).addr(bits) == a
 }
 
-// UnitWords returns the usual notation of address a or, if bits is not 0, of the prefix a/bits.
-func UnitWords(a netip.Addr, bits uint8) string {
+// FormatUnit returns the usual notation of address a or, if bits is not 0, of the prefix a/bits.
+func FormatUnit(a netip.Addr, bits uint8) string {
 	if bits == 0 {
 		return a.String()
 	}

@@ -53,8 +53,8 @@ type Status struct {
 	Predecessor string
 	// Successor describes a running cluster that has continued without this node; empty: none.
 	Successor string
-	// ServedAlone is the number of reserved devices that this node serves without a quorum.
-	ServedAlone int
+	// ServedWithoutQuorum is the number of reserved devices that this node serves without a quorum.
+	ServedWithoutQuorum int
 	// Doubt is the reason why a take-over by this node would begin a recovery, or be refused; empty: none.
 	Doubt string
 	// Yields is true if there are two voters, and each gives up its vote when it stops cleanly.

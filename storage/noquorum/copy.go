@@ -1,5 +1,5 @@
-// Package noquorum determines what a node serves without a quorum: the reservations that its whole log promises,
-// whichever of its last entries are committed (design/alone.md).
+// Package noquorum determines what a node serves without a quorum: the reservations that its whole log
+// promises, whichever of its last entries are committed (design/alone.md).
 //
 // This package is pure.
 package noquorum
@@ -19,7 +19,7 @@ import (
 type Log = iter.Seq2[uint64, storage.Entry]
 
 // Used reports whether a subnet in v is served without a quorum.
-func Used(v storage.View) bool { return v.Config() != nil && v.Config().Config.ServesAlone() }
+func Used(v storage.View) bool { return v.Config() != nil && v.Config().Config.ServesWithoutQuorum() }
 
 // Changes returns a number that rises with each change of the promises or the members in v, or 0 if nothing
 // is promised. The leader then commits a checkpoint at once, which proves to a restarted node that the change
@@ -40,7 +40,7 @@ func Survey(log Log) (committed uint64, used bool) {
 			case storage.Checkpoint:
 				committed = max(committed, c.Index)
 			case storage.SetConfig:
-				used = used || c.Config.ServesAlone()
+				used = used || c.Config.ServesWithoutQuorum()
 			}
 		}
 	}
@@ -50,8 +50,8 @@ func Survey(log Log) (committed uint64, used bool) {
 // Copy is what a node serves alone. It never changes. It is valid until the node applies another entry,
 // because the node may then confirm the end of a promise.
 type Copy struct {
-	state    *storage.State
-	promises map[netip.Addr]pinned.Promise
+	state  *storage.State
+	pinned map[netip.Addr]pinned.Address
 	// earlier holds the reservations before each change that may not be committed.
 	earlier []*config.Compiled
 }
@@ -62,12 +62,12 @@ type Copy struct {
 func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Copy {
 	c := &Copy{state: s}
 	for index, e := range log {
-		first := index > committed && c.promises == nil
+		first := index > committed && c.pinned == nil
 		if first {
 			c.narrow(self)
 		}
-		between := index > committed && slices.ContainsFunc(e.Commands, changesPromises)
-		if between && len(c.promises) > 0 {
+		between := index > committed && slices.ContainsFunc(e.Commands, changesPinned)
+		if between && len(c.pinned) > 0 {
 			c.keepReservations()
 		}
 		before := c.View().Waits().Open()
@@ -84,8 +84,8 @@ func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Co
 	return c
 }
 
-// changesPromises reports whether c can end a promise. Other commands give its address to no other client.
-func changesPromises(c storage.Command) bool {
+// changesPinned reports whether c can end a promise. Other commands give its address to no other client.
+func changesPinned(c storage.Command) bool {
 	switch storage.Bare(c).(type) {
 	case storage.SetConfig, storage.ChangeReservations, storage.SetLevel:
 		return true
@@ -96,28 +96,28 @@ func changesPromises(c storage.Command) bool {
 // narrow keeps the promises that also hold in the present state. The cluster awaits only its members, so a
 // node that is none has no promises.
 func (c *Copy) narrow(self storage.NodeID) {
-	now := c.View().Promises()
+	now := c.View().PinnedAddresses()
 	if m, known := c.View().Node(self); !known || m.Removed {
 		clear(now)
 	}
-	if c.promises == nil {
-		c.promises = now
+	if c.pinned == nil {
+		c.pinned = now
 	}
-	for a, p := range c.promises { //lint:sorted each promise by itself
+	for a, p := range c.pinned { //lint:sorted each promise by itself
 		if both, ok := p.Common(now[a]); ok {
-			c.promises[a] = both
+			c.pinned[a] = both
 		} else {
-			delete(c.promises, a)
+			delete(c.pinned, a)
 		}
 	}
 }
 
 // dropWaiting drops the promises whose addresses have begun to wait after the change with that number,
-// because their leases have forgotten a grantee.
+// because their leases have forgotten a pinned client.
 func (c *Copy) dropWaiting(change uint64) {
 	for _, w := range c.View().Waits().All() {
 		if w.Open() && w.Change > change {
-			delete(c.promises, w.Addr)
+			delete(c.pinned, w.Addr)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (c *Copy) dropWaiting(change uint64) {
 func (c *Copy) keepReservations() {
 	own, problems := config.Compile(c.View().Config().Config)
 	if len(problems) > 0 {
-		clear(c.promises)
+		clear(c.pinned)
 		return
 	}
 	c.earlier = append(c.earlier, own.AsOf(c.View().Level()).Beside(c.View().Reservations().Copy()))
@@ -145,7 +145,7 @@ func (c *Copy) alwaysMatches(client *storage.Client, link string, a netip.Addr) 
 		if !known {
 			return true
 		}
-		shown := conf.Shown(client.Key, hardware, client.RelayInfo, client.Classes)
+		shown := conf.IdentityOf(client.Key, hardware, client.RelayInfo, client.Classes)
 		r, reserved := on.ReservationFor(&shown)
 		return !reserved || r.Address != a
 	})
@@ -159,21 +159,21 @@ func (c *Copy) Len() int {
 	if c == nil {
 		return 0
 	}
-	return len(c.promises)
+	return len(c.pinned)
 }
 
 // Serves reports whether the reservation of address a is served.
-func (c *Copy) Serves(a netip.Addr) bool { return c.promises[a].Lease > 0 }
+func (c *Copy) Serves(a netip.Addr) bool { return c.pinned[a].Lease > 0 }
 
 // Grant returns the lease for a client on a link, and false if the client is not served.
 func (c *Copy) Grant(client *storage.Client, link string, asked lease.Seconds) (lease.Lease, bool) {
 	l, ok := c.View().Reserved(client, link, asked)
-	l.Told = min(l.Told, c.promises[l.Addr].Lease)
-	return l, ok && grants(c.promises[l.Addr], client) && c.alwaysMatches(client, link, l.Addr)
+	l.AckedTime = min(l.AckedTime, c.pinned[l.Addr].Lease)
+	return l, ok && grants(c.pinned[l.Addr], client) && c.alwaysMatches(client, link, l.Addr)
 }
 
-// grants reports whether the client is a grantee of p, or the boot firmware of one.
-func grants(p pinned.Promise, client *storage.Client) bool {
+// grants reports whether the client is a pinned client of p, or the boot firmware of one.
+func grants(p pinned.Address, client *storage.Client) bool {
 	return p.Grants(lease.Machine{Client: client.Key, CHAddr: client.CHAddr}, client.Firmware)
 }
 
@@ -181,9 +181,9 @@ func grants(p pinned.Promise, client *storage.Client) bool {
 // If the address is served to nobody, the last state decides, because the cause may be an unproven change.
 func (c *Copy) IsNew(client *storage.Client, link string) bool {
 	l, ok := c.View().Reserved(client, link, 0)
-	p, served := c.promises[l.Addr]
+	p, served := c.pinned[l.Addr]
 	if !served {
-		p = c.View().PromiseAt(l.Addr)
+		p = c.View().PinnedAt(l.Addr)
 	}
 	return ok && p.Lease > 0 && !grants(p, client)
 }

@@ -32,7 +32,7 @@ var address = netip.MustParseAddr("10.67.1.1")
 
 // site is a cluster of three nodes with one subnet, whose pool has only address.
 type site struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	t *testing.T
 }
 
@@ -165,8 +165,8 @@ func TestWait_BarsClientsThatWereOneWithTheFormerDevice(t *testing.T) {
 func TestGrant_NoLongerThanTheUsualLease(t *testing.T) {
 	s := newSite(t, "lease: {default: 10m, max: 1d}, without-quorum: {reservations: on, lease: 1d}")
 	s.must(s.Must(s.reserve(1)))
-	if l, _ := s.copyOf("n1", 0).Grant(client(1), link, 86400); l.Told != 600 {
-		t.Errorf("got %d s, want 600", l.Told)
+	if l, _ := s.copyOf("n1", 0).Grant(client(1), link, 86400); l.AckedTime != 600 {
+		t.Errorf("got %d s, want 600", l.AckedTime)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestAlone_ScriptForAReservationInTheFile(t *testing.T) {
 	s := newSite(t, on)
 	s.must(s.Must(s.set("next-server: node\nboot-scripts: {a.ipxe: \"echo {{address}}\"}",
 		on+", reservations: [{address: 10.67.1.1, hardware: 02:67:00:00:00:01}]")))
-	a := boot.Alone(s.view(), boot.Request{From: address, Node: netip.MustParseAddr("10.67.0.2"), Name: "a.ipxe"})
+	a := boot.WithoutQuorum(s.view(), boot.Request{From: address, Node: netip.MustParseAddr("10.67.0.2"), Name: "a.ipxe"})
 	if script, err := a.Script(nil); !strings.Contains(script, address.String()) {
 		t.Errorf("got %q, %v; want the script", script, err)
 	}
@@ -216,7 +216,7 @@ func TestBuild_NeedsEveryStateThatMayBeCommitted(t *testing.T) {
 	if got := s.copyOf("n1", 0, made).Len(); got != 0 {
 		t.Errorf("an uncommitted reservation: %d are served, want 0", got)
 	}
-	if l, ok := s.copyOf("n1", 1, made).Grant(client(1), link, 0); !ok || l.Addr != address || l.Told != 600 {
+	if l, ok := s.copyOf("n1", 1, made).Grant(client(1), link, 0); !ok || l.Addr != address || l.AckedTime != 600 {
 		t.Errorf("a committed reservation: got %+v, %v, want %v for 10m", l, ok, address)
 	}
 	s.must(s.Must(made))
@@ -240,12 +240,12 @@ func TestBuild_NeedsEveryStateThatMayBeCommitted(t *testing.T) {
 func TestPromises_LeaveOutPlacesAndOtherHolders(t *testing.T) {
 	s := newSite(t, on+", reservations: [{address: 10.67.2.1, circuit-id: aa}]")
 	s.must(s.Must(bind(2), s.reserve(1)))
-	if got := s.view().Promises(); len(got) != 0 {
+	if got := s.view().PinnedAddresses(); len(got) != 0 {
 		t.Errorf("got %v, want none while another client has a booking", got)
 	}
 	s.Pass(1000 * time.Hour)
-	if s.must(s.Must(storage.Tick{})); len(s.view().Promises()) != 1 {
-		t.Errorf("got %v, want only %v", s.view().Promises(), address)
+	if s.must(s.Must(storage.Tick{})); len(s.view().PinnedAddresses()) != 1 {
+		t.Errorf("got %v, want only %v", s.view().PinnedAddresses(), address)
 	}
 }
 
@@ -286,7 +286,7 @@ func TestPromises_AnEndedLeaseDoesNotOpenTheAddressOfANode(t *testing.T) {
 	s.gets(1, false, "the setting is turned on later")
 }
 
-// offer returns the boot file in the offer of a lone node to card 1, and false if there is no offer.
+// offer returns the boot file in the offer of a node without a quorum to card 1, and false if there is no offer.
 func (s site) offer(vendor string) (string, bool) {
 	m, err := dhcpv4.NewDiscovery(net.HardwareAddr(card(1)), dhcpv4.WithOption(dhcpv4.OptClassIdentifier(vendor)))
 	s.must(err)
@@ -297,10 +297,10 @@ func (s site) offer(vendor string) (string, bool) {
 	c := s.copyOf("n1", 0)
 	in := dhcp.Ingress{Interface: "eth0", Prefixes: []netip.Prefix{netip.MustParsePrefix("10.67.0.2/16")}}
 	in.Dst = in.Prefixes[0].Addr()
-	d := dhcp4.Decide(c.View(), &q, &in, &dhcp4.Self{
-		Node: "n1", Alone: c, Waited: true, Peers: exchange.NewPeers(1, wallclock.System{}),
+	d := dhcp4.Decide(c.View(), &q, &in, &dhcp4.NodeFacts{
+		Node: "n1", NoQuorumCopy: c, Waited: true, Peers: exchange.NewPeers(1, wallclock.System{}),
 	})
-	reply, _ := dhcp4.Reply(&d, d.Answer.Result, new(dhcp4.Room))
+	reply, _ := dhcp4.Reply(&d, d.Answer.Result, new(dhcp4.Scratch))
 	return reply.File, d.Silence == 0 && reply.YIAddr == address
 }
 
@@ -321,12 +321,12 @@ boot-scripts: {plain.ipxe: "echo {{hardware}}", image.ipxe: "echo {{label.instal
 			t.Errorf("install=%s: the system gets %q, %v; want its address and no installer", value, file, ok)
 		}
 		request := boot.Request{From: address, Node: netip.MustParseAddr("10.67.0.2"), Name: "plain.ipxe"}
-		a := boot.Alone(s.view(), request)
+		a := boot.WithoutQuorum(s.view(), request)
 		if script, err := a.Script(nil); !strings.Contains(script, config.FormatHardware(card(1))) {
 			t.Errorf("a script without labels: got %q, %v", script, err)
 		}
 		request.Name = "image.ipxe"
-		a = boot.Alone(s.view(), request)
+		a = boot.WithoutQuorum(s.view(), request)
 		if _, err := a.Script(nil); err == nil {
 			t.Error("a script with a label is served")
 		}

@@ -279,12 +279,12 @@ func TestWait_AfterAnyChangeThatSeparatesTheHolder(t *testing.T) {
 		s.must(s.Must(storage.EndWaits{Through: s.view().Waits().Open()}))
 		s.Pass(1000 * time.Hour)
 		s.must(s.Must(storage.Tick{}))
-		served, promised := s.view().Promises()[address]
+		served, promised := s.view().PinnedAddresses()[address]
 		for i := 0; promised && i < 4; i++ {
 			s.Apply(s.randomChange(chance))
 			conf := s.view().Config()
 			on, _ := conf.Link(link)
-			if r, _ := on.ReservationFor(new(conf.Shown(served.Holder().Client, client(1).Key, "", nil))); r.Address != address {
+			if r, _ := on.ReservationFor(new(conf.IdentityOf(served.Holder().Client, client(1).Key, "", nil))); r.Address != address {
 				separated++
 				s.gets(1, false, fmt.Sprint("seed ", seed))
 			}

@@ -77,7 +77,7 @@ func TestRecord_WithoutAnAddressAppliesInBothHalves(t *testing.T) {
 	s.must(s.Must(storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r}}}, halves))
 	conf := s.view().Config()
 	for i, sub := range conf.Subnets() {
-		if _, got := sub.Link.ReservationFor(new(conf.Shown(client(1).Key, "", "", nil))); got != (i < 2) {
+		if _, got := sub.Link.ReservationFor(new(conf.IdentityOf(client(1).Key, "", "", nil))); got != (i < 2) {
 			t.Errorf("%v: got reserved: %t", sub.Prefix, got)
 		}
 	}

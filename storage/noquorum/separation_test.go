@@ -35,7 +35,7 @@ func (s site) randomCards(chance *rand.Rand) storage.Command {
 	return s.set(order+"reservations: ["+lists[0]+"]", on+", reservations: ["+lists[1]+"]")
 }
 
-// A lone node also serves some identities that the log has never granted the address to. If a change
+// A node without a quorum also serves some identities that the log has never granted the address to. If a change
 // separates one of them, the log must give the address to nobody.
 func TestWait_P1_NoChangeSeparatesAClientThatNeverHadTheAddress(t *testing.T) {
 	second := firmware(client(2))
@@ -76,7 +76,7 @@ func TestWait_P1_NoChangeSeparatesAClientThatNeverHadTheAddress(t *testing.T) {
 func (s site) matches(c *storage.Client) bool {
 	conf := s.view().Config()
 	on, _ := conf.Link(link)
-	r, ok := on.ReservationFor(new(conf.Shown(c.Key, lease.HardwareKey(1, []byte(c.CHAddr)), "", nil)))
+	r, ok := on.ReservationFor(new(conf.IdentityOf(c.Key, lease.HardwareKey(1, []byte(c.CHAddr)), "", nil)))
 	return ok && r.Address == address
 }
 
@@ -157,7 +157,7 @@ func TestWait_NotForACardThatWasAlwaysOutranked(t *testing.T) {
 	s.gets(2, true, "a card was added")
 }
 
-// separatedBy returns the addresses whose grantees a new reservation would make separate clients.
+// separatedBy returns the addresses whose pinned clients a new reservation would make separate clients.
 func (s *site) separatedBy(r reservation.Record) []netip.Addr {
 	v := s.view()
 	next, concerned := v.Planned([]storage.ReservationChange{{Record: r}})

@@ -153,24 +153,24 @@ func (d *Definitions) Find(s string) (Def, error) {
 		Suggest(s, d.names))
 }
 
-// Words formats a result of Value on one line, with commas between list elements.
-func Words(v any) string {
+// Format formats a result of Value on one line, with commas between list elements.
+func Format(v any) string {
 	switch v := v.(type) {
 	case Mapping:
-		return humanize.Commas(v, func(p Pair) string { return p.Name + ": " + innerWords(p.Value) })
+		return humanize.Commas(v, func(p Pair) string { return p.Name + ": " + formatInner(p.Value) })
 	case []any:
-		return humanize.Commas(v, innerWords)
+		return humanize.Commas(v, formatInner)
 	}
 	return fmt.Sprint(v)
 }
 
-// innerWords is like Words, but puts brackets around lists and mappings.
-func innerWords(v any) string {
+// formatInner is like Words, but puts brackets around lists and mappings.
+func formatInner(v any) string {
 	switch v := v.(type) {
 	case Mapping:
-		return "{" + Words(v) + "}"
+		return "{" + Format(v) + "}"
 	case []any:
-		return "[" + Words(v) + "]"
+		return "[" + Format(v) + "]"
 	}
-	return Words(v)
+	return Format(v)
 }

@@ -115,7 +115,7 @@ func appendField(b []byte, k Kind, s string) ([]byte, error) {
 func cutField(k Kind, b []byte) (string, []byte, error) {
 	switch k {
 	case Hex:
-		return octetsWords(b), nil, nonEmpty(b)
+		return formatOctets(b), nil, nonEmpty(b)
 	case Text:
 		return string(b), nil, CheckText(string(b))
 	case Address:

@@ -21,7 +21,7 @@ func TestEncode_LibraryReadsTheSame(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%x: %v", data, err)
 	}
-	if got, want := strings.Join(labels.Labels, ", "), Words(names); got != want {
+	if got, want := strings.Join(labels.Labels, ", "), Format(names); got != want {
 		t.Errorf("%x is read as %s, want %s", data, got, want)
 	}
 	data, _, err = d.Encode(d.ByCode(121), []any{"0.0.0.0/0 via 10.67.0.1", "10.9.128.0/17 via 10.67.0.2"})

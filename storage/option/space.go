@@ -292,7 +292,7 @@ func (d *Definitions) decodeEnterprises(data []byte) (any, error) {
 	m := make(Mapping, 0, len(list))
 	for _, e := range list {
 		s, name := d.byEnterprise(e.enterprise)
-		var v any = octetsWords(e.data)
+		var v any = formatOctets(e.data)
 		if subs, err := d.decodeSpace(s, e.data); err == nil && len(subs) > 0 {
 			if again, err := d.encodeSpace(s, subs, false); err == nil && string(again) == string(e.data) {
 				v = subs

@@ -92,7 +92,7 @@ func (t Type) String() string {
 	if t.Space != "" {
 		return "sub-options of " + t.Space
 	}
-	words := t.Words()
+	words := t.FieldTypes()
 	for i, f := range t.Fields {
 		if f.Name != "" {
 			words[i] = f.Name + " " + words[i]
@@ -108,8 +108,8 @@ func (t Type) String() string {
 	return out
 }
 
-// Words returns the kinds of the fields in the syntax of ParseType.
-func (t Type) Words() []string {
+// FieldTypes returns the kinds of the fields in the syntax of ParseType.
+func (t Type) FieldTypes() []string {
 	words := make([]string, 0, len(t.Fields))
 	for i, f := range t.Fields {
 		w := f.Kind.String()

@@ -74,7 +74,7 @@ func (d *Definitions) exact(def Def, data []byte, space string) (any, bool) {
 	case def.Type.first() == VendorOptions && space != "":
 		v, err = d.decodeVendor(space, data)
 	case def.Type.first() == VendorOptions:
-		v = octetsWords(data)
+		v = formatOctets(data)
 	case space == "" && (own != "" || def.Type.first() == EnterpriseOptions):
 		err = errors.New("the value was written as raw octets")
 	default:
@@ -395,8 +395,8 @@ func ParseHex(s string) ([]byte, error) {
 // Raw formats octets in the form that Encode accepts for every option.
 func Raw(data []byte) string { return rawPrefix + hex.EncodeToString(data) }
 
-// octetsWords formats octets as text:… if they look like text, otherwise as hex:….
-func octetsWords(b []byte) string {
+// formatOctets formats octets as text:… if they look like text, otherwise as hex:….
+func formatOctets(b []byte) string {
 	const shortest = 4 // Shorter values are numbers more often than words.
 	if len(b) < shortest || bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return Raw(b)

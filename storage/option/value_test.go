@@ -67,7 +67,7 @@ func checkType(t *testing.T, def Def) {
 			names = append(names, f.Name)
 		}
 	}
-	again, err := ParseType(def.Type.Words(), names, def.Type.Repeat)
+	again, err := ParseType(def.Type.FieldTypes(), names, def.Type.Repeat)
 	again.None = def.Type.None // Definitions have no syntax for it.
 	if err != nil || !reflect.DeepEqual(again, def.Type) {
 		t.Errorf("%s: %v is read as %v, %v", def.Name, def.Type, again, err)

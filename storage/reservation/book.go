@@ -98,10 +98,10 @@ func (b *Book) Any() bool { return b.size.Load() > 0 }
 // snapshots.
 func (b *Book) Empty() bool { return b.Last == 0 && b.Revision == 0 }
 
-// SetGiven sets the counters to those of the book that is being restored.
-func (b *Book) SetGiven(last, revision uint64) { b.Counters = Counters{last, revision} }
+// SetCounters sets the counters to those of the book that is being restored.
+func (b *Book) SetCounters(last, revision uint64) { b.Counters = Counters{last, revision} }
 
-// AppendGiven appends the arguments for SetGiven, as uvarints.
+// AppendGiven appends the arguments for SetCounters, as uvarints.
 func (g Counters) AppendGiven(b []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, g.Last), g.Revision)
 }

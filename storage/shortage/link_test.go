@@ -22,7 +22,7 @@ func TestOnLink(t *testing.T) {
 			change(&s.Pools[0], &s.Pools[1])
 		}
 	}
-	fill := func(a *storagetest.Alone) {
+	fill := func(a *storagetest.NoQuorum) {
 		for n := range byte(4) {
 			c := client(n)
 			c.Classes = []string{config.Unknown, "phones"}
@@ -32,7 +32,7 @@ func TestOnLink(t *testing.T) {
 	const firstFull = "none of the 4 addresses of the pool 10.67.0.10-10.67.0.13 in 10.67.0.0/24 is free"
 	for name, c := range map[string]struct {
 		change func(*config.Config)
-		then   func(*storagetest.Alone)
+		then   func(*storagetest.NoQuorum)
 		want   string
 	}{
 		"another pool is open":          {second(func(_, _ *config.Pool) {}), fill, ""},
@@ -53,8 +53,8 @@ func TestOnLink(t *testing.T) {
 				c.Subnets[0].Reservations = append(c.Subnets[0].Reservations,
 					config.Reservation{Hardware: [][]byte{[]byte(client(n).CHAddr)}, Address: address(n)})
 			}
-		}, func(*storagetest.Alone) {}, "are reserved or excluded"},
-		"recovery": {nil, func(a *storagetest.Alone) {
+		}, func(*storagetest.NoQuorum) {}, "are reserved or excluded"},
+		"recovery": {nil, func(a *storagetest.NoQuorum) {
 			a.State.Revive(storage.Found{ClusterID: "restored", Node: storagetest.Member("n1", "10.67.0.2")}, 0)
 		}, "while the cluster recovers"},
 	} {

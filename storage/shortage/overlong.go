@@ -16,8 +16,8 @@ import (
 // overlongScanMax is the maximum number of leases that Advice reads, which takes about a millisecond.
 const overlongScanMax = 4096
 
-// LeaseMaxAdvice returns the advice for the first of the pools that has an overlong lease, or "". The text has no
-// counts, so pools with the same cause have the same text.
+// LeaseMaxAdvice returns the advice for the first of the pools that has an overlong lease, or "". The text
+// has no counts, so pools with the same cause have the same text.
 func LeaseMaxAdvice(v storage.View, pools []*config.CompiledPool) string {
 	left := overlongScanMax
 	var changed lease.Instant // An earlier lease may have got the default of an earlier configuration.
@@ -42,7 +42,7 @@ func LeaseMaxAdvice(v storage.View, pools []*config.CompiledPool) string {
 			if left < 0 {
 				return ""
 			}
-			if l.Last >= changed && isLonger(v, p, &l) && !slices.Contains(intended, l.Told) {
+			if l.Last >= changed && isLonger(v, p, &l) && !slices.Contains(intended, l.AckedTime) {
 				return fmt.Sprintf("clients have leases of more than %s, and can ask for up to %s because "+
 					"lease.max is not set: %s", config.FormatSeconds(p.Effective.LeaseDefault),
 					config.FormatSeconds(p.Effective.LeaseMax), remedy(v, p, levels))
@@ -86,7 +86,7 @@ func timesOfClasses(c *config.Config, levels []config.Level) (times []lease.Seco
 
 // isLonger reports whether l blocks an address of p with a lease time that clients get only on request.
 func isLonger(v storage.View, p *config.CompiledPool, l *lease.Lease) bool {
-	if l.Told <= p.Effective.LeaseDefault || l.Told > p.Effective.LeaseMax {
+	if l.AckedTime <= p.Effective.LeaseDefault || l.AckedTime > p.Effective.LeaseMax {
 		return false
 	}
 	_, reserved := p.Subnet.ReservationAt(l.Addr)

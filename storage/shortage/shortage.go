@@ -168,7 +168,7 @@ func (s *Shortage) scan(v storage.View, pools []*config.CompiledPool) {
 // renewal without writing to the log, but only while at least one and a half lease times of the booking
 // remained.
 func silent(l *lease.Lease, now lease.Instant) bool {
-	return l.Remaining(now) == 0 && (now >= l.Booked || 2*uint64(now.Until(l.Booked)) < uint64(l.Told))
+	return l.Remaining(now) == 0 && (now >= l.Booked || 2*uint64(now.Until(l.Booked)) < uint64(l.AckedTime))
 }
 
 // Lacks reports whether the client's reserved address is blocked or no address is free.
@@ -191,7 +191,7 @@ func (s *Shortage) many() string { return s.one() + "es" }
 func (s *Shortage) What() string {
 	var parts []string
 	if s.Reserved() {
-		parts = append(parts, s.reservedWords())
+		parts = append(parts, s.describeReserved())
 	}
 	switch {
 	case s.Pools == 0:
@@ -259,7 +259,7 @@ func OutOfService(v storage.View, sub *config.CompiledSubnet) (out []lease.Lease
 // Quarantine returns the description and the remedy for a lease from OutOfService.
 func Quarantine(v storage.View, l *lease.Lease) (what, remedy string) {
 	s := Shortage{now: v.Clock(), reserved: new(blocked.Finder).At(v, l.Addr)}
-	return s.reservedWords(), s.Remedy()
+	return s.describeReserved(), s.Remedy()
 }
 
 // uses describes how the addresses are used, starting with the uses that an operator can change.
@@ -287,8 +287,8 @@ func (s *Shortage) uses() []string {
 	return out
 }
 
-// reservedWords describes why the client cannot get its reserved address.
-func (s *Shortage) reservedWords() string { return s.reserved.Reason(s.until(s.reserved.Until)) }
+// describeReserved describes why the client cannot get its reserved address.
+func (s *Shortage) describeReserved() string { return s.reserved.Reason(s.until(s.reserved.Until)) }
 
 // Accuser returns the client that declined the address of l, or "a node" if a probe found the address in use.
 func Accuser(l *lease.Lease) string { return blocked.Accuser(l) }

@@ -22,7 +22,7 @@ func client(n byte) storage.Client {
 func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 67, 0, 10 + n}) }
 
 // site returns a cluster whose only pool has four addresses. The lease time is one hour.
-func site(t *testing.T, change func(*config.Config)) *storagetest.Alone {
+func site(t *testing.T, change func(*config.Config)) *storagetest.NoQuorum {
 	t.Helper()
 	c := &config.Config{
 		Subnets: []config.Subnet{{
@@ -43,7 +43,7 @@ func site(t *testing.T, change func(*config.Config)) *storagetest.Alone {
 	return a
 }
 
-func must(t *testing.T, a *storagetest.Alone, all ...storage.Command) {
+func must(t *testing.T, a *storagetest.NoQuorum, all ...storage.Command) {
 	t.Helper()
 	if err := a.Must(all...); err != nil {
 		t.Fatal(err)
@@ -63,7 +63,7 @@ func decline(n byte) storage.Command {
 
 // look returns the shortage on the link for a client with the given classes. If reserved is valid, the client
 // has a reservation for that address.
-func look(t *testing.T, a *storagetest.Alone, reserved netip.Addr, classes ...string) (s Shortage) {
+func look(t *testing.T, a *storagetest.NoQuorum, reserved netip.Addr, classes ...string) (s Shortage) {
 	t.Helper()
 	must(t, a, storage.Tick{})
 	a.Read(func(v storage.View) {

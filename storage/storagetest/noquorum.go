@@ -13,15 +13,15 @@ import (
 	"port67/storage/lease"
 )
 
-// Alone is a replicated state that applies commands immediately, one per entry.
-type Alone struct {
+// NoQuorum is a replicated state that applies commands immediately, one per entry.
+type NoQuorum struct {
 	State *storage.State
 	Index uint64        // of the last entry
 	At    lease.Instant // cluster time of the next entry
 }
 
 // New returns an empty state.
-func New() *Alone { return &Alone{State: storage.New(), At: lease.Genesis} }
+func New() *NoQuorum { return &NoQuorum{State: storage.New(), At: lease.Genesis} }
 
 // Member returns a node of this release with one address. Its name equals its ID.
 func Member(id, addr string) storage.Node {
@@ -31,13 +31,13 @@ func Member(id, addr string) storage.Node {
 }
 
 // Apply applies a command.
-func (a *Alone) Apply(c storage.Command) storage.Result {
+func (a *NoQuorum) Apply(c storage.Command) storage.Result {
 	a.Index++
 	return a.State.Apply(a.Index, storage.Entry{At: a.At, Commands: []storage.Command{c}})[0]
 }
 
 // Must applies commands, and returns an error at the first refusal.
-func (a *Alone) Must(all ...storage.Command) error {
+func (a *NoQuorum) Must(all ...storage.Command) error {
 	for _, c := range all {
 		if r := a.Apply(c); r.Refusal != storage.Granted {
 			return fmt.Errorf("%T is refused: %d %s", c, r.Refusal, r.Detail)
@@ -47,7 +47,7 @@ func (a *Alone) Must(all ...storage.Command) error {
 }
 
 // Found creates a cluster of these nodes.
-func (a *Alone) Found(id string, first storage.Node, more ...storage.Node) error {
+func (a *NoQuorum) Found(id string, first storage.Node, more ...storage.Node) error {
 	err := a.Must(storage.Found{ClusterID: id, Node: first})
 	for _, n := range more {
 		if err == nil {
@@ -58,7 +58,7 @@ func (a *Alone) Found(id string, first storage.Node, more ...storage.Node) error
 }
 
 // Own assigns each bucket to the node that owner returns.
-func (a *Alone) Own(owner func(bucket int) storage.NodeID) error {
+func (a *NoQuorum) Own(owner func(bucket int) storage.NodeID) error {
 	_, epoch := storage.ViewOf(a.State).BucketOwner(0)
 	b := storage.SetBuckets{Epoch: epoch + 1}
 	for i := range b.Owners {
@@ -68,7 +68,7 @@ func (a *Alone) Own(owner func(bucket int) storage.NodeID) error {
 }
 
 // Pass advances cluster time. The state sees the new time with the next entry.
-func (a *Alone) Pass(d time.Duration) { a.At = a.At.Add(lease.Seconds(d / time.Second)) }
+func (a *NoQuorum) Pass(d time.Duration) { a.At = a.At.Add(lease.Seconds(d / time.Second)) }
 
 // Read calls f with a view of the state. It implements the Reader of package server.
-func (a *Alone) Read(f func(storage.View)) { f(storage.ViewOf(a.State)) }
+func (a *NoQuorum) Read(f func(storage.View)) { f(storage.ViewOf(a.State)) }

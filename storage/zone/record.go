@@ -34,7 +34,7 @@ type Status uint8
 const (
 	Absent    Status = 0
 	Uncertain Status = 1 // an update is about to be sent, or its result is unknown
-	Standing  Status = 2
+	Present   Status = 2
 )
 
 // Reason is the cause for which a DNS server refuses a client's name.

@@ -159,7 +159,7 @@ func (r *Record) Wrong() string {
 		return "record without an address"
 	case r.Name == "" || len(r.Name) > nameLenMax || strings.ToLower(r.Name) != r.Name:
 		return "record with an invalid name"
-	case r.Forward > Standing || r.Reverse > Standing || r.Refused > Denied:
+	case r.Forward > Present || r.Reverse > Present || r.Refused > Denied:
 		return "record with an unknown status"
 	}
 	return ""

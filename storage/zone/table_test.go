@@ -13,7 +13,7 @@ import (
 
 func record(last int, name string) Record {
 	return Record{
-		Addr: netip.AddrFrom4([4]byte{10, 67, 1, byte(last)}), Name: name, Client: lease.Key("h" + name), Forward: Standing, Reverse: Standing,
+		Addr: netip.AddrFrom4([4]byte{10, 67, 1, byte(last)}), Name: name, Client: lease.Key("h" + name), Forward: Present, Reverse: Present,
 		Written: 67,
 	}
 }

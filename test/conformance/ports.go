@@ -17,14 +17,14 @@ import (
 // Ports provides all dependencies of a Server except its sockets: a replicated state, a clock, and a cluster
 // that commits every proposal.
 type Ports struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	nopObserver
 	Wall time.Time
 }
 
 // NewPorts returns the ports of one node of two, which owns all clients; at is its address.
 func NewPorts(c *config.Config, at netip.Addr) (*Ports, error) {
-	p := &Ports{Alone: storagetest.New(), Wall: time.Unix(1_000_000, 0)}
+	p := &Ports{NoQuorum: storagetest.New(), Wall: time.Unix(1_000_000, 0)}
 	self, other := storagetest.Member("n1", at.String()), storagetest.Member("n2", at.Next().String())
 	self.Level, other.Level = storage.Level, storage.Level
 	return p, errors.Join(
@@ -37,7 +37,7 @@ func NewPorts(c *config.Config, at netip.Addr) (*Ports, error) {
 
 // Pass advances the clock.
 func (p *Ports) Pass(d time.Duration) {
-	p.Alone.Pass(d)
+	p.NoQuorum.Pass(d)
 	p.Wall = p.Wall.Add(d)
 	p.Apply(storage.Tick{})
 }

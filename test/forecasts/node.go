@@ -23,7 +23,7 @@ import (
 
 // node is a cluster of one node in virtual time. Its interface is in the first subnet.
 type node struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	server  *server.Server
 	seen    *lastseen.Store
 	began   time.Time
@@ -53,7 +53,7 @@ func decode(yaml string) (*config.Config, error) {
 }
 
 func newNode(c *config.Config, now time.Time) (*node, error) {
-	n := &node{Alone: storagetest.New(), began: now, exhausted: make(map[byte]bool)}
+	n := &node{NoQuorum: storagetest.New(), began: now, exhausted: make(map[byte]bool)}
 	n.restart()
 	return n, errors.Join(n.Found("site", storagetest.Member("n1", ownAddr().String())),
 		n.Own(func(int) storage.NodeID { return "n1" }), n.configure(c))
@@ -76,7 +76,7 @@ func (n *node) configure(c *config.Config) error {
 
 // Pass lets time pass.
 func (n *node) Pass(d time.Duration) {
-	n.Alone.Pass(d)
+	n.NoQuorum.Pass(d)
 	n.Apply(storage.Tick{})
 }
 
@@ -118,7 +118,7 @@ func (n *node) Leases() (file []byte) {
 		}
 		last := n.began.Unix() + int64(l.Last-lease.Genesis)
 		file = fmt.Appendf(file, "lease %v { starts epoch %d; ends epoch %d; binding state active; "+
-			"hardware ethernet %s;", l.Addr, last, last+int64(l.Told), config.FormatHardware([]byte(l.CHAddr)))
+			"hardware ethernet %s;", l.Addr, last, last+int64(l.AckedTime), config.FormatHardware([]byte(l.CHAddr)))
 		if !l.Client.IsHardware() && sub.Link.Identity.Match != config.MatchHardware {
 			file = fmt.Appendf(file, " uid %s;", config.FormatHardware(l.Client.Identifier()))
 		}

@@ -1,5 +1,5 @@
-// Package forecasts tests forecasts against reality. It generates sites with their devices and an edit, makes the
-// forecast, then really applies the edit and lets every device renew and restart
+// Package forecasts tests forecasts against reality. It generates sites with their devices and an edit, makes
+// the forecast, then really applies the edit and lets every device renew and restart
 // (design/admin.md#testing-the-forecast). Its devices and its node share no code with the rehearsal.
 //
 //	site.go    the generator, and the edits

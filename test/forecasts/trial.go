@@ -11,7 +11,7 @@ import (
 	"port67/ops/capture"
 	"port67/ops/importer/isc"
 	"port67/ops/importer/kea"
-	migration "port67/ops/rehearse"
+	"port67/ops/rehearse"
 	"port67/server/dhcp"
 	"port67/server/dhcp/classify"
 	"port67/server/diag/lastseen"
@@ -272,8 +272,8 @@ func (sc *Score) Move(seed uint64, start func(conf, names string) Old) error {
 		}
 		o.Config = next
 	}
-	r, err := rehearse(o, old.captured)
-	if errors.Is(err, migration.ErrNothingCompared) {
+	r, err := forecastMove(o, old.captured)
+	if errors.Is(err, rehearse.ErrNothingCompared) {
 		return nil // The command fails, and so promises nothing.
 	} else if err != nil {
 		return err
@@ -287,20 +287,20 @@ func (sc *Score) Move(seed uint64, start func(conf, names string) Old) error {
 }
 
 // optionsOf imports the files of ISC dhcpd.
-func optionsOf(conf string, file []byte, now time.Time) (migration.Options, error) {
+func optionsOf(conf string, file []byte, now time.Time) (rehearse.Options, error) {
 	var leases kea.Leases
 	in, err := isc.Import("dhcpd.conf", []byte(conf), nil, classify.Accept)
 	if err = errors.Join(err, isc.ReadLeases("dhcpd.leases", file, &leases)); err != nil {
-		return migration.Options{}, err
+		return rehearse.Options{}, err
 	}
-	o := migration.Options{Imported: in.Config, Leases: leases.All(), Now: now, TellsRemainder: true}
+	o := rehearse.Options{Imported: in.Config, Leases: leases.All(), Now: now, TellsRemainder: true}
 	o.SkipsReserved = true
-	o.Sources = migration.ReadOmissions(func(string) ([]byte, error) { return []byte(conf), nil }, &in.Report)
+	o.Sources = rehearse.ReadOmissions(func(string) ([]byte, error) { return []byte(conf), nil }, &in.Report)
 	return o, nil
 }
 
-func rehearse(o migration.Options, captured []capture.Datagram) (*migration.Result, error) {
-	m, err := migration.New(o)
+func forecastMove(o rehearse.Options, captured []capture.Datagram) (*rehearse.Result, error) {
+	m, err := rehearse.New(o)
 	for i := 0; i < len(captured) && err == nil; i++ {
 		err = m.Add(&captured[i])
 	}
@@ -317,7 +317,8 @@ func (n *node) take(file []byte) error {
 	for _, l := range leases.All() {
 		n.Apply(storage.TakeLease{
 			Client: storage.Client{Key: l.Key(), HType: 1, CHAddr: string(l.CHAddr), RelayInfo: string(l.RelayInfo)},
-			Addr:   l.Addr, Left: l.Left(n.Now().Unix()), Told: lease.Seconds(l.Lifetime), Age: l.Age(n.Now().Unix()),
+			Addr:   l.Addr, Left: l.Left(n.Now().Unix()), AckedTime: lease.Seconds(l.Lifetime),
+			Age: l.Age(n.Now().Unix()),
 		})
 	}
 	return err

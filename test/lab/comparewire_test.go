@@ -20,7 +20,7 @@ import (
 	"github.com/miekg/dns"
 
 	"port67/test/clients"
-	answers "port67/test/compat/replies"
+	"port67/test/compat/replies"
 )
 
 // optionOctets reads a value in a question: an IPv4 address, 0x with hex digits, or text with + for a space.
@@ -121,15 +121,15 @@ func (s *siteCopy) dhcp4(words []string, silent bool) (any, error) {
 	if words[0] == "bulk" {
 		return s.bulkQuery(m.ToBytes())
 	}
-	replies := answers.Closed{}
+	got := replies.Closed{}
 	for {
 		b, err := s.datagram(from, to, m.ToBytes(), silent)
 		if err != nil {
-			return replies, err
+			return got, err
 		}
-		reply, err := addReply4(replies, b)
-		if err != nil || words[0] != "bind" || len(replies) == 2 {
-			return replies, err
+		reply, err := addReply4(got, b)
+		if err != nil || words[0] != "bind" || len(got) == 2 {
+			return got, err
 		}
 		m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRequest))
 		m.UpdateOption(dhcpv4.OptRequestedIPAddress(reply.YourIPAddr))
@@ -138,12 +138,12 @@ func (s *siteCopy) dhcp4(words []string, silent bool) (any, error) {
 }
 
 // addReply4 parses a reply, and adds its fields and options to replies.
-func addReply4(replies answers.Closed, b []byte) (*dhcpv4.DHCPv4, error) {
+func addReply4(got replies.Closed, b []byte) (*dhcpv4.DHCPv4, error) {
 	m, err := dhcpv4.FromBytes(b)
 	if err != nil {
 		return nil, err
 	}
-	fields := answers.Closed{
+	fields := replies.Closed{
 		"size": len(b), "header": hex.EncodeToString(b[:12]), "ciaddr": m.ClientIPAddr, "yiaddr": m.YourIPAddr,
 		"siaddr": m.ServerIPAddr, "giaddr": m.GatewayIPAddr, "chaddr": m.ClientHWAddr,
 		"sname": strings.TrimRight(string(b[44:108]), "\x00"), "file": strings.TrimRight(string(b[108:236]), "\x00"),
@@ -154,7 +154,7 @@ func addReply4(replies answers.Closed, b []byte) (*dhcpv4.DHCPv4, error) {
 			fields[fmt.Sprint(code)] = binary.BigEndian.Uint32(value)
 		}
 	}
-	replies.Add("reply", fields)
+	got.Add("reply", fields)
 	return m, nil
 }
 
@@ -168,18 +168,18 @@ func (s *siteCopy) bulkQuery(query []byte) (any, error) {
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(comparisonPatience))
 	c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(query))), query...))
-	replies := answers.Closed{}
+	got := replies.Closed{}
 	for {
 		var size uint16
 		if err := binary.Read(c, binary.BigEndian, &size); err != nil {
-			return replies, err
+			return got, err
 		}
 		b := make([]byte, size)
 		if _, err := io.ReadFull(c, b); err != nil {
-			return replies, err
+			return got, err
 		}
-		if m, err := addReply4(replies, b); err != nil || m.MessageType() == done {
-			return replies, err
+		if m, err := addReply4(got, b); err != nil || m.MessageType() == done {
+			return got, err
 		}
 	}
 }
@@ -205,7 +205,7 @@ func (s *siteCopy) dhcp6(words []string, silent bool) (any, error) {
 			m.AddOption(&dhcpv6.OptionGeneric{OptionCode: code, OptionData: optionOctets(text)})
 		}
 	}
-	replies := answers.Closed{}
+	got := replies.Closed{}
 	for kind := range strings.SplitSeq(words[0], ",") {
 		m.MessageType = map[string]dhcpv6.MessageType{
 			"solicit": 1, "request": 3, "confirm": 4, "renew": 5, "rebind": 6, "release": 8, "decline": 9, "inform": 11,
@@ -215,18 +215,18 @@ func (s *siteCopy) dhcp6(words []string, silent bool) (any, error) {
 		}
 		reply, err := s.exchange6(m, link, silent)
 		if err != nil {
-			return replies, err
+			return got, err
 		}
-		fields := answers.Closed{"type": reply.MessageType}
+		fields := replies.Closed{"type": reply.MessageType}
 		for _, o := range reply.Options.Options {
 			fields.Add(fmt.Sprint(int(o.Code())), o.String())
 			if c := o.Code(); c == dhcpv6.OptionServerID || c == dhcpv6.OptionIANA || c == dhcpv6.OptionIAPD {
 				m.UpdateOption(o)
 			}
 		}
-		replies.Add(kind, fields)
+		got.Add(kind, fields)
 	}
-	return replies, nil
+	return got, nil
 }
 
 // exchange6 sends a message directly, or through a relay agent on a link.
@@ -266,7 +266,7 @@ func (s *siteCopy) resolve(kind, name string) (any, error) {
 	if err == nil && len(reply.Answer) == 0 {
 		err = fmt.Errorf("no records: %v", reply)
 	}
-	return answers.Lines(reply.String()), err
+	return replies.Lines(reply.String()), err
 }
 
 func (s *siteCopy) tftp(from, name string) (any, error) {
@@ -277,5 +277,5 @@ func (s *siteCopy) tftp(from, name string) (any, error) {
 	defer c.Close()
 	var file strings.Builder
 	err = clients.TFTP{Block: firmwareBlock}.Get(c, netip.MustParseAddrPort(s.node.Addr+":69"), name, &file)
-	return answers.Closed{"served": err == nil, "out": answers.Lines(file.String())}, err
+	return replies.Closed{"served": err == nil, "out": replies.Lines(file.String())}, err
 }

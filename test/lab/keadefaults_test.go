@@ -20,12 +20,12 @@ const keaDefaults = `{"Dhcp4": {
 
 // renewsWithoutIdentifier starts a device twice with an identifier, and returns the replies to its renewals.
 func (c *caller) renewsWithoutIdentifier(device string) string {
-	var replies []string
+	var got []string
 	for range 2 {
 		address := c.bind(device + " 61=0x010267000000" + device)
-		replies = append(replies, c.ask("request "+device+" ciaddr="+address).MessageType().String())
+		got = append(got, c.ask("request "+device+" ciaddr="+address).MessageType().String())
 	}
-	return strings.Join(replies, " ")
+	return strings.Join(got, " ")
 }
 
 // asksFor108 describes the OFFER to a device that requests option 108.

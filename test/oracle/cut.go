@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// signWithin is the time in which a lone node concludes from a client of the others that they serve.
+	// signWithin is the time in which a node without a quorum concludes from a client of the others that they
+	// serve.
 	signWithin = 25 * time.Second
 	// shortestRest is the least rest of a booking that a node without a quorum gives (safety.md §3).
 	shortestRest = time.Minute
@@ -29,7 +30,7 @@ type Cut struct {
 
 	state   cutState
 	began   time.Duration
-	signed  time.Duration // from when on the lone node knows that the majority serves; 0 if it cannot know
+	signed  time.Duration // from when on the cut-off node knows that the majority serves; 0 if it cannot know
 	tenures []*tenure
 }
 
@@ -55,7 +56,7 @@ type tenure struct {
 	Lease
 	// safeUntil is the last moment at which the client had an earlier lease, and its rebind still ahead.
 	safeUntil time.Duration
-	// owed is the latest end of a lease that the lone node could have given without a majority.
+	// owed is the latest end of a lease that the node without a quorum could have given without a majority.
 	owed time.Duration
 }
 
@@ -80,7 +81,7 @@ func (c *Cut) change(now time.Duration, next cutState) {
 	}
 }
 
-// Visited records that the lone node has heard how a new client got an address.
+// Visited records that the node without a quorum has heard how a new client got an address.
 func (c *Cut) Visited(now time.Duration) {
 	if c.state == besideMajority && c.signed == 0 {
 		c.signed = now + signWithin
@@ -110,8 +111,8 @@ func (c *Cut) Boots(now time.Duration, address netip.Prefix) {
 	}
 }
 
-// Asked records that the lone node receives a request for an address. rest is the part of the address's
-// booking that is left in that node's copy, but at most the lease time.
+// Asked records that the node without a quorum receives a request for an address. rest is the part of the
+// address's booking that is left in that node's copy, but at most the lease time.
 func (c *Cut) Asked(now time.Duration, address netip.Prefix, rest time.Duration) {
 	c.review(now)
 	if t := c.find(address); t != nil && c.state == withoutMajority && rest >= shortestRest+slack {

@@ -2,18 +2,18 @@
 // one line when the part ends, and a summary with a command that repeats each failed test. The full output of
 // each part is in build/logs.
 //
-//	main.go      the command line
-//	plan.go      which parts there are, and which of them run at the same time
-//	part.go      runs one part, and the commands in it
-//	progress.go  shows how far a part has got
-//	unit.go      divides the unit tests between make test and make ci
-//	gotest.go    reads the results of go test
-//	journal.go   records the results of make verify, so that a later run can continue
-//	remaining.go finds the tests that such a run still needs
-//	labtests.go  finds the tests of the lab, and what each needs
-//	lab.go       runs the tests of the lab, several at a time
-//	host.go      checks that the tests have not changed the machine
-//	summary.go   the end of the output
+//	main.go       the command line
+//	plan.go       which parts there are, and which of them run at the same time
+//	part.go       runs one part, and the commands in it
+//	progress.go   shows how far a part has got
+//	unit.go       divides the unit tests between make test and make ci
+//	gotest.go     reads the results of go test
+//	journal.go    records the results of make verify, so that a later run can continue
+//	remaining.go  finds the tests that such a run still needs
+//	labtests.go   finds the tests of the lab, and what each needs
+//	lab.go        runs the tests of the lab, several at a time
+//	host.go       checks that the tests have not changed the machine
+//	summary.go    the end of the output
 //
 // This package is test machinery.
 package main

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// tooling matches the packages that check the repository, drive other tests, generate load, or hold the tables
-// with which the lab compares DHCP servers. No node in service runs them.
+// tooling matches the packages that check the repository, drive other tests, generate load, or hold the
+// tables with which the lab compares DHCP servers. No node in service runs them.
 var tooling = regexp.MustCompile(`^port67/(test/(bench|chaos|clients|compat|conformance|doctest|forecasts|` +
 	`fuzz|lab|lint|oracle|runner|sim/mutants|testenv)|ops/load)(/|$)`)
 

@@ -103,13 +103,13 @@ var aims = map[string]aim{
 		faults:  []string{"node is left alone", "node is left alone", "node is left alone", "snapshot"},
 		pool:    1,
 		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
-		set:     servesAlone, devices: 3,
+		set:     servesWithoutQuorum, devices: 3,
 	},
 	"alone-cards": {
 		faults:  []string{"node is left alone", "node is left alone", "promise moved", "snapshot"},
 		pool:    1,
 		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
-		set:     func(c *cluster) { servesAlone(c); c.separates, c.trusting = true, false }, devices: 3,
+		set:     func(c *cluster) { servesWithoutQuorum(c); c.separates, c.trusting = true, false }, devices: 3,
 	},
 	"alone-members": {
 		faults: []string{
@@ -118,13 +118,13 @@ var aims = map[string]aim{
 		},
 		pool:    2,
 		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 90, leaves: 95, declines: 100},
-		set:     servesAlone, devices: 3,
+		set:     servesWithoutQuorum, devices: 3,
 	},
 	"alone-restores": {
 		faults:  []string{"restored from a backup", "node is left alone", "promise moved", "promise moved"},
 		pool:    2,
 		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
-		set:     servesAlone, devices: 3,
+		set:     servesWithoutQuorum, devices: 3,
 	},
 	"restores": {faults: []string{"restored from a backup", "reservation changed", "new configuration"}},
 	"routers": {
@@ -132,14 +132,14 @@ var aims = map[string]aim{
 		weights: &actionWeights{renews: 70, leaves: 75, moves: 85},
 		devices: 2, nodes: []int{1, 3}, pace: 40 * time.Second, ipv6: true, lease: 60,
 	},
-	"hindsight": {
+	"evidence": {
 		faults:  []string{"restored from a backup", "new configuration", "new configuration", "new configuration"},
 		pool:    6,
 		weights: &actionWeights{hurries: 40, moves: 100},
 	},
 }
 
-func servesAlone(c *cluster) {
+func servesWithoutQuorum(c *cluster) {
 	c.promises, c.oneLink, c.swaps, c.cards, c.regroups, c.blanks = true, true, false, false, false, false
 	c.squatters = 0
 	c.pace, c.net.lost, c.net.steady = 4, min(c.net.lost, 50), true

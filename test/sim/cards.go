@@ -188,7 +188,7 @@ func reservedTwice(v storage.View, d *device) bool {
 		return false
 	}
 	reservation := func(k lease.Key) *config.CompiledReservation {
-		shown := v.Config().Shown(k, lease.HardwareKey(1, d.hw), "", nil)
+		shown := v.Config().IdentityOf(k, lease.HardwareKey(1, d.hw), "", nil)
 		r, _ := sub.Link.ReservationFor(&shown)
 		return r
 	}

@@ -23,8 +23,8 @@ type exchange struct {
 	heard time.Duration   // when the node's kernel received the message, in true time
 	said  *storage.Result // the result from the log; nil if nothing was proposed, or there is no result
 	// entries is the number of log entries that have decided on the message.
-	entries int
-	alone   *noquorum.Copy // what the node served without a quorum when it decided; may be nil
+	entries  int
+	noQuorum *noquorum.Copy // what the node served without a quorum when it decided; may be nil
 }
 
 // claim is an address that a client believes it may use, until a moment of true time.
@@ -206,7 +206,7 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	if n.applied < len(j.log)-1 || !own.Has(lease.AddrBucket(a)) {
 		d.terms = 0
 	}
-	if n.note("offers %v to d%d", a, d.id); j.promised(n, a, d) {
+	if n.note("offers %v to d%d", a, d.id); j.isPinned(n, a, d) {
 		d.terms = 0
 		return
 	}
@@ -289,7 +289,7 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	switch {
 	case j.overtaken(a, d.phase == off || m.TransactionID != d.xid):
 		return
-	case j.promised(n, a, d):
+	case j.isPinned(n, a, d):
 		if server, _ := netip.AddrFromSlice(m.ServerIdentifier().To4()); m.TransactionID == d.xid {
 			j.spokeLast(n, d, server, x)
 		}

@@ -37,10 +37,10 @@ var exceptions = []string{
 
 // excuses is the judge's record of the facts that the exceptions depend on.
 type excuses struct {
-	overlaps map[string]int // the excused overlaps, by exception
-	grantees map[netip.Addr]grantees
-	joint    map[netip.Addr]jointBooking
-	risks    []risk // the bookings of lost clusters
+	overlaps      map[string]int // the excused overlaps, by exception
+	pinnedClients map[netip.Addr]pinnedClients
+	joint         map[netip.Addr]jointBooking
+	risks         []risk // the bookings of lost clusters
 	// judging is the wall time that the proofs of these bookings assume, or 0 once the log has judged them.
 	judging int64
 
@@ -52,8 +52,8 @@ type excuses struct {
 
 func newExcuses() excuses {
 	return excuses{
-		grantees: map[netip.Addr]grantees{},
-		overlaps: map[string]int{}, joint: map[netip.Addr]jointBooking{}, versions: map[netip.Addr][]version{},
+		pinnedClients: map[netip.Addr]pinnedClients{},
+		overlaps:      map[string]int{}, joint: map[netip.Addr]jointBooking{}, versions: map[netip.Addr][]version{},
 	}
 }
 
@@ -241,7 +241,7 @@ func (j *judge) covered(r *restore, v storage.View, l *lease.Lease) time.Duratio
 			if pool.Range.Contains(l.Addr) && pool.Range.Contains(o.Addr) && o.Status == lease.Bound && !o.BOOTP &&
 				j.reserves[unitOf(&o)] == "" &&
 				!slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Addr() == o.Addr }) {
-				remembered = max(remembered, o.Told)
+				remembered = max(remembered, o.AckedTime)
 			}
 		}
 	}

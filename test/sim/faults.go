@@ -250,7 +250,7 @@ func (c *cluster) foreignLease(v storage.View) storage.Command {
 	told := lease.Seconds(1 + c.w.chance.IntN(1000))
 	return storage.TakeLease{
 		Client: storage.Client{Key: lease.HardwareKey(1, hw), HType: 1, CHAddr: string(hw), RelayInfo: "\x01\x01x"},
-		Addr:   s.nth(c.w.chance.IntN(c.o.Pool + 2)), Left: told, Told: told + told/4, Age: told / 4,
+		Addr:   s.nth(c.w.chance.IntN(c.o.Pool + 2)), Left: told, AckedTime: told + told/4, Age: told / 4,
 		Declined: told > quarantineMax && c.w.oneIn(2),
 	}
 }

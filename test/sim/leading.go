@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"port67/cluster/health"
-	leading "port67/cluster/policy/leadership"
+	"port67/cluster/policy/leadership"
 	"port67/storage"
 )
 
@@ -17,17 +17,17 @@ const verdictEvery = 250 * time.Millisecond
 
 // verdicts is the state with which a node judges the leader. It is lost in a crash.
 type verdicts struct {
-	judge    leading.Judge
+	judge    leadership.Judge
 	gauge    health.CommitGauge
-	contacts [32]leading.Contact // by index
-	tried    time.Duration       // when it last called the others
-	said     *leading.Vitals
+	contacts [32]leadership.Contact // by index
+	tried    time.Duration          // when it last called the others
+	said     *leadership.Vitals
 	stuckIn  uint64 // the term in which it commits nothing as leader
 }
 
 // startVerdicts begins to judge the leader.
 func (n *node) startVerdicts() {
-	n.verdicts = &verdicts{judge: leading.Judge{Patience: 2 * time.Second, Slow: patienceMin}}
+	n.verdicts = &verdicts{judge: leadership.Judge{Patience: 2 * time.Second, Slow: patienceMin}}
 	if n.c.judgesLeaders() {
 		n.later(n.c.w.between(0, verdictEvery), n.verdictRound)
 	}
@@ -39,15 +39,15 @@ func (c *cluster) judgesLeaders() bool {
 }
 
 // facts returns what the node knows.
-func (n *node) facts() *leading.Facts {
-	f := &leading.Facts{Now: n.c.w.moment(), Self: n.id, Leader: n.Leader(), Term: n.term}
+func (n *node) facts() *leadership.Facts {
+	f := &leadership.Facts{Now: n.c.w.moment(), Self: n.id, Leader: n.Leader(), Term: n.term}
 	for i, other := range n.c.nodes {
 		if !n.conf().has(i) {
 			continue
 		}
 		record, _ := storage.ViewOf(n.state).Node(other.id)
 		p := n.health.Peer(other.id)
-		m := leading.Member{
+		m := leadership.Member{
 			ID: other.id, Voter: n.conf().votes(i), Drained: record.Drained, DiskLow: p.DiskLow, Applied: p.Applied,
 			Contact: n.verdicts.contacts[i],
 		}
@@ -72,7 +72,7 @@ func (n *node) verdictRound() {
 		p.then = func() { own.noteResult(p, asked, n.c.w.moment()) }
 		n.submit(p)
 	}
-	if v.Urgent || n.c.w.now-own.tried >= leading.CalmEvery {
+	if v.Urgent || n.c.w.now-own.tried >= leadership.CalmEvery {
 		own.tried = n.c.w.now
 		for i, to := range n.c.nodes {
 			if to != n && n.conf().has(i) {
@@ -83,7 +83,7 @@ func (n *node) verdictRound() {
 }
 
 // verdict judges the leader, and carries out a handover.
-func (n *node) verdict() leading.Verdict {
+func (n *node) verdict() leadership.Verdict {
 	own := n.verdicts
 	v := own.judge.Decide(n.facts())
 	if own.said = &v.Tell; v.Reject != "" {

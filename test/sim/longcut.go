@@ -7,8 +7,8 @@ import (
 	"port67/test/clients"
 )
 
-// This file plays cuts that outlast a booking, and the messages from which a lone node wrongly concludes that
-// others serve. plaincut.go has the same for plain worlds (design/testing.md#long-cuts).
+// This file plays cuts that outlast a booking, and the messages from which a node without a quorum wrongly
+// concludes that others serve. plaincut.go has the same for plain worlds (design/testing.md#long-cuts).
 
 // paceClients gives most clients a pacing. The first device and the first machine only give false signs.
 func (c *cluster) paceClients() {
@@ -47,8 +47,8 @@ func (n *node) crashOthersFor(d time.Duration) {
 	}
 }
 
-// misleadLoneNode gives a node without a quorum a false sign for one link.
-func (c *cluster) misleadLoneNode() {
+// misleadCutOffNode gives a node without a quorum a false sign for one link.
+func (c *cluster) misleadCutOffNode() {
 	i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.up && !n.InTouch() })
 	if i < 0 {
 		return

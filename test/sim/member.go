@@ -27,8 +27,8 @@ const (
 	promoteAfter   = 2 * time.Second
 )
 
-// leadership is the state that a leader keeps between its rounds. A new leader starts with an empty state.
-type leadership struct {
+// leaderState is the state that a leader keeps between its rounds. A new leader starts with an empty state.
+type leaderState struct {
 	// listening is the time from which the silence of other nodes is measured: the start of the leadership,
 	// or the end of the last pause of the process.
 	listening  time.Duration
@@ -111,7 +111,7 @@ func (n *node) open() {
 		n.ready = p.err == nil && still()
 		switch {
 		case n.ready:
-			n.leads = leadership{listening: n.c.w.now, lastRound: n.c.w.now, checked: n.c.w.now}
+			n.leads = leaderState{listening: n.c.w.now, lastRound: n.c.w.now, checked: n.c.w.now}
 		case still():
 			n.later(100*time.Millisecond, func() {
 				if still() { // Its machine may have slept while another node took over.

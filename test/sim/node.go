@@ -48,8 +48,8 @@ type node struct {
 	health       *health.Table
 	reports      map[storage.NodeID]storage.Node // the other nodes' reports since it became leader
 	verdicts     *verdicts
-	leads        leadership // valid while ready is true
-	lone         loneCopy
+	leads        leaderState // valid while ready is true
+	noQuorum     noQuorumCopy
 
 	member  bool   // it is or was a member
 	retired bool   // it never starts again
@@ -133,7 +133,7 @@ func (n *node) start() {
 	n.commit = n.saved.index
 	n.tasks, n.waits, n.extends, n.standby = nil, nil, nil, map[datagramID]time.Duration{}
 	n.health = health.NewTable(contactTimeout)
-	n.reports, n.leads = map[storage.NodeID]storage.Node{}, leadership{}
+	n.reports, n.leads = map[storage.NodeID]storage.Node{}, leaderState{}
 	exchanges, offers, talks := 0, 0, 0
 	if n.c.smallTables {
 		exchanges, offers, talks = 2, 2, 4
@@ -145,7 +145,7 @@ func (n *node) start() {
 		BalanceInterval: interval, BalanceMessages: messages,
 		ExchangesMax: exchanges, OffersMax: offers, MessagesMax: talks,
 		Self: n.id, Cluster: "sim", Reader: n, Proposer: n, Timekeeper: n, Notifier: n, Sender: n,
-		Sender6: n, Prober: n, Observer: n.c.judge, Clock: n, Alone: n,
+		Sender6: n, Prober: n, Observer: n.c.judge, Clock: n, NoQuorum: n,
 		Logger: slog.New(slog.DiscardHandler), WatchedMax: 4096,
 	})
 	n.note("starts at index %d", n.applied)
@@ -155,8 +155,8 @@ func (n *node) start() {
 	n.later(n.c.w.between(0, leaderEvery), n.leaderRound)
 	n.later(n.c.w.between(0, extendEvery), n.flushes)
 	n.startVerdicts()
-	if n.lone = (loneCopy{applied: n.applied, since: n.c.w.now}); n.c.promises {
-		n.later(reportEvery, n.keepAlone)
+	if n.noQuorum = (noQuorumCopy{applied: n.applied, since: n.c.w.now}); n.c.promises {
+		n.later(reportEvery, n.keepNoQuorumCopy)
 	}
 }
 

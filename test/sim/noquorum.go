@@ -18,17 +18,17 @@ import (
 // This file plays reservations that are served without a quorum (design/alone.md): a model of
 // cluster/noquorum.go, the operator's changes, and the outages that are worst for them.
 
-const aloneAfter = 2 * time.Second
+const noQuorumAfter = 2 * time.Second
 
-// servedAlone is counted in Verdict.Faults for each such lease that a client gets after a restart of the
-// node.
+// servedWithoutQuorum is counted in Verdict.Faults for each such lease that a client gets after a restart of
+// the node.
 const servedAlone = "served alone after a restart"
 
 // inventory is the source that changes the records in half of these worlds.
 const inventory = "inventory"
 
-// loneCopy is what a node serves alone, for as long as it applies nothing.
-type loneCopy struct {
+// noQuorumCopy is what a node serves alone, for as long as it applies nothing.
+type noQuorumCopy struct {
 	copy    *noquorum.Copy
 	built   bool
 	applied int
@@ -36,28 +36,28 @@ type loneCopy struct {
 	ending  bool // the node is asking the members to confirm
 }
 
-// Alone implements the port of server.Options as cluster does.
-func (n *node) Alone() *noquorum.Copy {
-	if n.InTouch() || n.lone.applied != n.applied {
+// NoQuorumCopy implements the port of server.Options as cluster does.
+func (n *node) NoQuorumCopy() *noquorum.Copy {
+	if n.InTouch() || n.noQuorum.applied != n.applied {
 		return nil
 	}
-	if t := n.c.w.running; t != nil && n.lone.copy != nil {
-		t.exchange.alone = n.lone.copy
+	if t := n.c.w.running; t != nil && n.noQuorum.copy != nil {
+		t.exchange.noQuorum = n.noQuorum.copy
 	}
-	return n.lone.copy
+	return n.noQuorum.copy
 }
 
-// GrantedAlone implements the port of server.Options.
-func (n *node) GrantedAlone(lease.Lease) {
+// GrantedWithoutQuorum implements the port of server.Options.
+func (n *node) GrantedWithoutQuorum(lease.Lease) {
 	if n.lastSync < n.born {
 		n.c.faults.counts[servedAlone]++
 	}
 }
 
-// keepAlone runs one round of the goroutine of that name in package cluster.
-func (n *node) keepAlone() {
-	n.later(reportEvery, n.keepAlone)
-	l, life := &n.lone, n.life
+// keepNoQuorumCopy runs one round of the goroutine of that name in package cluster.
+func (n *node) keepNoQuorumCopy() {
+	n.later(reportEvery, n.keepNoQuorumCopy)
+	l, life := &n.noQuorum, n.life
 	if n.ready && !l.ending && storage.ViewOf(n.state).Waits().Open() > 0 {
 		l.ending = true
 		n.tasks = append(n.tasks, n.c.w.begin(&exchange{}, func(do func()) { n.whenAwake(life, do) }, func() {
@@ -66,9 +66,9 @@ func (n *node) keepAlone() {
 		}))
 	}
 	if n.InTouch() || l.applied != n.applied {
-		*l = loneCopy{applied: n.applied, since: n.c.w.now, ending: l.ending}
+		*l = noQuorumCopy{applied: n.applied, since: n.c.w.now, ending: l.ending}
 	}
-	if l.built || n.c.w.now-l.since < aloneAfter {
+	if l.built || n.c.w.now-l.since < noQuorumAfter {
 		return
 	}
 	log := func(yield func(uint64, storage.Entry) bool) {
@@ -91,8 +91,8 @@ func (n *node) keepAlone() {
 	}
 }
 
-// promiseAlone turns without-quorum on in most IPv4 subnets.
-func (c *cluster) promiseAlone(out *config.Config) {
+// pinAddresses turns without-quorum on in most IPv4 subnets.
+func (c *cluster) pinAddresses(out *config.Config) {
 	if c.oneLink { // Short leases let an address change hands several times.
 		told := lease.Seconds(10 + c.w.chance.IntN(20))
 		out.Lease = config.LeaseTimes{Default: &told, Min: &told, Max: &told}
@@ -114,9 +114,9 @@ func (c *cluster) promiseAlone(out *config.Config) {
 	}
 }
 
-// movePromise returns a command that changes one thing about the reservations of the first link: it turns the
+// movePinned returns a command that changes one thing about the reservations of the first link: it turns the
 // setting on or off, changes its lease, or gives one of two addresses to another device or to none.
-func (c *cluster) movePromise(v storage.View) storage.Command {
+func (c *cluster) movePinned(v storage.View) storage.Command {
 	if v.Config() == nil {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (c *cluster) movePromise(v storage.View) storage.Command {
 	s := &next.Subnets[0]
 	switch n := c.w.chance.IntN(8); {
 	case n == 0 || !s.WithoutQuorum.Reservations && n < 4:
-		return c.switchPromises(v)
+		return c.switchPinned(v)
 	case n == 1:
 		s.WithoutQuorum.Lease = lease.Seconds(15 << c.w.chance.IntN(2))
 	case c.separates:
@@ -185,7 +185,7 @@ func (c *cluster) strand() {
 
 // changeAround changes reservations before, during or after the call of cut, which leaves n alone.
 func (c *cluster) changeAround(n *node, cut func()) {
-	change, toggle := func() { c.operate(c.movePromise) }, func() { c.operate(c.switchPromises) }
+	change, toggle := func() { c.operate(c.movePinned) }, func() { c.operate(c.switchPinned) }
 	at := func(seconds time.Duration, do func()) { c.step(seconds*time.Second, seconds*time.Second, do) }
 	switch c.w.chance.IntN(8) {
 	case 0:
@@ -218,8 +218,8 @@ func (c *cluster) changeAround(n *node, cut func()) {
 	}
 }
 
-// switchPromises returns a command that turns without-quorum on or off on the first link.
-func (c *cluster) switchPromises(v storage.View) storage.Command {
+// switchPinned returns a command that turns without-quorum on or off on the first link.
+func (c *cluster) switchPinned(v storage.View) storage.Command {
 	if v.Config() == nil {
 		return nil
 	}
@@ -283,14 +283,14 @@ func (c *cluster) outOfReach(n *node, payload []byte) bool {
 	return (c.withIt>>id&1 == 1) != (n == c.stranded)
 }
 
-// promised reports whether a configuration that node n has stored lets it give a to d without the log. The
+// isPinned reports whether a configuration that node n has stored lets it give a to d without the log. The
 // claims of the clients show whether that was safe (P1).
-func (j *judge) promised(n *node, a netip.Addr, d *device) bool {
+func (j *judge) isPinned(n *node, a netip.Addr, d *device) bool {
 	x := j.c.w.running.exchange
-	if x.alone == nil || x.said != nil || !x.alone.Serves(a) {
+	if x.noQuorum == nil || x.said != nil || !x.noQuorum.Serves(a) {
 		return false
 	}
-	sub, _ := x.alone.View().Config().SubnetOf(a)
+	sub, _ := x.noQuorum.View().Config().SubnetOf(a)
 	r, _ := sub.ReservationAt(a)
 	if !sub.WithoutQuorum.Reservations || len(r.CircuitID)+len(r.Class) > 0 {
 		j.broken("P10: %s gives %v to d%d without a quorum, and no device is promised it", n.id, a, d.id)

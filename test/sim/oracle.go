@@ -196,7 +196,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		})
 		j.allowed(index, c, &r)
 		j.noteBreach(c, &r)
-		j.noteGrantees(c, &r)
+		j.notePinnedClients(c, &r)
 		j.noteChanges(index, c, &r)
 		switch c.(type) {
 		case storage.Bind, storage.Extend, storage.TakeLease, storage.Offer:
@@ -239,8 +239,9 @@ func (j *judge) allowed(index int, c storage.Command, r *storage.Result) {
 		if c.Mode != storage.Selecting || j.forgotten(&r.Lease) {
 			j.lent[r.Lease.Addr] = j.c.w.now
 		}
-		if clock := storage.ViewOf(j.truth).Clock(); r.Told > clock.Until(r.Lease.Booked) {
-			j.broken("P2: entry %d tells %d s of %v, which is booked until %d; it is %d", index, r.Told, r.Lease.Addr,
+		if clock := storage.ViewOf(j.truth).Clock(); r.AckedTime > clock.Until(r.Lease.Booked) {
+			j.broken("P2: entry %d tells %d s of %v, which is booked until %d; it is %d", index, r.AckedTime,
+				r.Lease.Addr,
 				r.Lease.Booked, clock)
 		}
 	case storage.SetBuckets:

@@ -6,11 +6,11 @@ import "time"
 var outages = []fault{
 	{"leader commits nothing", (*cluster).stickLeader},
 	{"node is left alone", (*cluster).strand},
-	{"promise moved", func(c *cluster) { c.operate(c.movePromise) }},
+	{"promise moved", func(c *cluster) { c.operate(c.movePinned) }},
 	{"lease copied", (*cluster).copyLease},
 	{"clean stop", (*cluster).stopCleanly},
 	{"long cut", (*cluster).cutForLong},
-	{"false sign", (*cluster).misleadLoneNode},
+	{"false sign", (*cluster).misleadCutOffNode},
 }
 
 // cutOff cuts a node off from all others, until the network heals.

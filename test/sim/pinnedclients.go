@@ -17,8 +17,8 @@ import (
 // guestID is the device that sends from the network card of device 0 in these worlds.
 const guestID = 1
 
-// grantees is the judge's record of the devices that have had the booking of an address.
-type grantees struct {
+// pinnedClients is the judge's record of the devices that have had the booking of an address.
+type pinnedClients struct {
 	last *device
 	// group numbers these devices. Devices with one number have had the booking as one client.
 	group map[*device]int
@@ -86,7 +86,7 @@ func reservedFor(v storage.View, d *device) netip.Addr {
 		return netip.Addr{}
 	}
 	sub, _ := v.Config().SubnetOf(d.site.prefix.Addr())
-	shown := v.Config().Shown(d.key(), lease.HardwareKey(1, d.hw), "", nil)
+	shown := v.Config().IdentityOf(d.key(), lease.HardwareKey(1, d.hw), "", nil)
 	if r, ok := sub.Link.ReservationFor(&shown); ok {
 		return r.Address
 	}
@@ -101,20 +101,21 @@ func (d *device) staysOff() bool {
 	}
 	v := d.c.judge.view()
 	a := reservedFor(v, d)
-	last := d.c.judge.grantees[a].last
+	last := d.c.judge.pinnedClients[a].last
 	return last != nil && last != d && reservedFor(v, last) == a && !d.c.w.oneIn(100)
 }
 
-// noteGrantees records which devices have a booking after a command: the client of a Bind and, if the last
-// lease of an address is not for its reservation, the device that shows the first identifier.
-func (j *judge) noteGrantees(c storage.Command, r *storage.Result) {
+// notePinnedClients records which devices have a booking after a command: the client of a Bind and, if the
+// last lease of an address is not for its reservation, the device that shows the first identifier.
+func (j *judge) notePinnedClients(c storage.Command, r *storage.Result) {
 	v := j.view()
 	if !j.c.separates || v.Config() == nil {
 		return
 	}
 	clientOf := func(l lease.Lease) *device { return j.c.onSharedCard(j.c.byHW[l.CHAddr], []byte(l.Client)) }
 	if _, binds := c.(storage.Bind); binds && r.Lease.Addr.Is4() {
-		j.grantees[r.Lease.Addr] = grantees{clientOf(r.Lease), j.regrouped(r.Lease.Addr, clientOf(r.Lease))}
+		j.pinnedClients[r.Lease.Addr] = pinnedClients{clientOf(r.Lease),
+			j.regrouped(r.Lease.Addr, clientOf(r.Lease))}
 	}
 	for _, d := range j.c.devices {
 		a := reservedFor(v, d)
@@ -123,7 +124,7 @@ func (j *judge) noteGrantees(c storage.Command, r *storage.Result) {
 		}
 		sub, _ := v.Config().SubnetOf(a)
 		if own, _ := sub.ReservationAt(a); d.isNamedFirst(own.Reservation) {
-			j.grantees[a] = grantees{j.grantees[a].last, j.regrouped(a, d)}
+			j.pinnedClients[a] = pinnedClients{j.pinnedClients[a].last, j.regrouped(a, d)}
 		}
 	}
 }
@@ -137,7 +138,7 @@ func (d *device) isNamedFirst(r *config.Reservation) bool {
 
 // regrouped returns the groups of address a after d has got its booking.
 func (j *judge) regrouped(a netip.Addr, d *device) map[*device]int {
-	group := j.grantees[a].group
+	group := j.pinnedClients[a].group
 	if group == nil {
 		group = map[*device]int{}
 	}
@@ -161,7 +162,7 @@ func (j *judge) regrouped(a netip.Addr, d *device) map[*device]int {
 // sharedBooking is overlapping for these worlds. Two devices are one client while they match the reservation
 // of a. After a change has separated them, they remain one only if both have had its booking.
 func (j *judge) sharedBooking(a netip.Addr, d, other *device) string {
-	switch group := j.grantees[a].group; {
+	switch group := j.pinnedClients[a].group; {
 	case reservedFor(j.view(), d) == a && reservedFor(j.view(), other) == a:
 		return asOneClient
 	case group[d] != 0 && group[d] == group[other]:

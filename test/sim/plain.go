@@ -48,7 +48,7 @@ type plainWorld struct {
 	judge   oracle.Judge
 	clients []*plainClient // by ID
 	cut     oracle.Cut
-	lone    *node // while it has lost its peers; otherwise nil
+	cutOff  *node // while it has lost its peers; otherwise nil
 }
 
 // plainClient is a device or a machine of a plain world. It renews on time, and otherwise follows the story.

@@ -34,7 +34,7 @@ var cutActions = map[string]action{
 	losesPeers:    {node: func(n *node, d time.Duration) { n.c.plain.takePeers(n, d) }},
 	losesMajority: {cluster: func(c *cluster, d time.Duration) { c.plain.takeMajority(d) }},
 	getsVisitors:  {cluster: func(c *cluster, _ time.Duration) { c.plain.welcomeVisitors() }},
-	getsFalseSign: {cluster: func(c *cluster, _ time.Duration) { c.plain.misleadLoneNode() }},
+	getsFalseSign: {cluster: func(c *cluster, _ time.Duration) { c.plain.misleadCutOffNode() }},
 }
 
 // drawCutStory returns the story of a seed.
@@ -76,26 +76,26 @@ func drawCutStory(seed uint64) *story {
 }
 
 // comparesCut reports whether oracle.Cut judges the world now. p may be nil.
-func (p *plainWorld) comparesCut() bool { return p != nil && p.lone != nil }
+func (p *plainWorld) comparesCut() bool { return p != nil && p.cutOff != nil }
 
 func (p *plainWorld) takePeers(n *node, d time.Duration) {
 	w := p.c.w
 	n.cutOffFor(d)
-	p.lone = n
+	p.cutOff = n
 	p.cut.Begin(w.now)
 	if p.story.nodes < 3 {
 		p.cut.LoseMajority(w.now)
 	}
 	w.after(d, func() {
-		p.lone = nil
+		p.cutOff = nil
 		p.cut.End(w.now)
 	})
 }
 
 // takeMajority crashes all nodes but the lone one. They must stay down for as long as the cut lasts.
 func (p *plainWorld) takeMajority(d time.Duration) {
-	if p.lone != nil {
-		p.lone.crashOthersFor(d)
+	if p.cutOff != nil {
+		p.cutOff.crashOthersFor(d)
 		p.cut.LoseMajority(p.c.w.now)
 	}
 }
@@ -120,7 +120,7 @@ func (p *plainWorld) welcomeVisitors() {
 	for _, v := range visitors {
 		v.restart(selecting)
 	}
-	heard := p.lone != nil && !p.lone.InTouch()
+	heard := p.cutOff != nil && !p.cutOff.InTouch()
 	p.c.w.after(stay, func() {
 		if heard && !slices.ContainsFunc(visitors, func(v *plainClient) bool { return v.phase != bound }) {
 			p.cut.Visited(p.c.w.now)
@@ -131,11 +131,11 @@ func (p *plainWorld) welcomeVisitors() {
 	})
 }
 
-func (p *plainWorld) misleadLoneNode() {
-	if p.lone != nil {
+func (p *plainWorld) misleadCutOffNode() {
+	if p.cutOff != nil {
 		pc, router := p.addVisitors()
-		pc.mislead(p.lone)
-		router.mislead(p.lone)
+		pc.mislead(p.cutOff)
+		router.mislead(p.cutOff)
 	}
 }
 
@@ -174,9 +174,10 @@ func (p *plainWorld) timed(id int, l oracle.Lease) {
 	}
 }
 
-// asks tells oracle.Cut what the lone node could give a client. The first attempt of a boot is owed nothing.
+// asks tells oracle.Cut what the node without a quorum could give a client. The first attempt of a boot is
+// owed nothing.
 func (p *plainWorld) asks(a *actor, n *node) {
-	if n != p.lone || a.phase != renewing && a.phase != rebinding && (a.phase != rebooting || a.tries < 2) {
+	if n != p.cutOff || a.phase != renewing && a.phase != rebinding && (a.phase != rebooting || a.tries < 2) {
 		return
 	}
 	client := p.clients[slices.IndexFunc(p.clients, func(c *plainClient) bool { return c.actor == a })]

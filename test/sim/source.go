@@ -44,7 +44,8 @@ type sourceChanges struct {
 // commitTimeout is the time after which a leader stops waiting for a commit, as in package cluster.
 const commitTimeout = 3 * time.Second
 
-// stateFromFolder returns the state in a data folder that has this snapshot, which may be nil, and the log after it.
+// stateFromFolder returns the state in a data folder that has this snapshot, which may be nil, and the log
+// after it.
 func stateFromFolder(snapshot []byte, log []sourceEntry) (*storage.State, error) {
 	var from io.Reader
 	if snapshot != nil {
@@ -61,9 +62,10 @@ func stateFromFolder(snapshot []byte, log []sourceEntry) (*storage.State, error)
 	return salvage.Replay(from, stored, commitTimeout)
 }
 
-// stateFromBackup returns the state that is restored from a full backup of snapshot and from the changes, up to the
-// cluster time until. If until is 0, all changes are applied.
-func stateFromBackup(snapshot []byte, changes []sourceChanges, until lease.Instant) (s *storage.State, err error) {
+// stateFromBackup returns the state that is restored from a full backup of snapshot and from the changes, up
+// to the cluster time until. If until is 0, all changes are applied.
+func stateFromBackup(snapshot []byte, changes []sourceChanges, until lease.Instant,
+) (s *storage.State, err error) {
 	if s, err = storage.Restore(bytes.NewReader(snapshot)); err != nil {
 		return nil, err
 	}

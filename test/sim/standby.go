@@ -42,7 +42,7 @@ func idOf(in *server.Datagram) datagramID { return datagramID{in.Heard.UnixNano(
 // read handles a datagram as the listener does. arrived is in true time.
 func (n *node) read(in server.Datagram, arrived time.Duration) {
 	switch {
-	case n.fence.shut && n.lone.copy == nil:
+	case n.fence.shut && n.noQuorum.copy == nil:
 	case !in.Ingress.Src.Addr().Is6() && !n.server.Admit(in):
 		n.c.judge.ended(n, outcome.RateLimited)
 	case n.server.StandBy(in):

@@ -173,7 +173,7 @@ func (c *cluster) config() *config.Config {
 		c.w.withOwnChance(chanceOfIPv6+c.edits6, func() { c.config6(out) })
 	}
 	c.furtherSettings(out)
-	c.promiseAlone(out)
+	c.pinAddresses(out)
 	c.giveOwnTimes(out, false)
 	if c.current && c.strict && !c.annexed && told%3 == 0 { // Records must follow another mask.
 		s := &out.Subnets[int(told)/3%len(out.Subnets)]

@@ -175,7 +175,7 @@ func (c *cluster) reservations6(s *site, delegated netip.Prefix) (out []config.R
 func (c *cluster) foreignLease6() storage.Command {
 	s, told := c.sites[c.w.chance.IntN(len(c.sites))], lease.Seconds(1+c.w.chance.IntN(1000))
 	duid := []byte{0, 3, 0, 1, 2, 0x67, 7, 0, 0, byte(c.w.chance.IntN(4))}
-	take := storage.TakeLease{Left: told, Told: told}
+	take := storage.TakeLease{Left: told, AckedTime: told}
 	if c.w.oneIn(2) {
 		take.Client.Key, take.Addr = lease.AddressesKey(1, duid), s.nth6(c.w.chance.IntN(len(c.machines)+2))
 		return take

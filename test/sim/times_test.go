@@ -52,7 +52,7 @@ func TestWorlds_GrantOwnLeaseTimes(t *testing.T) {
 func levelOfTime(conf *config.Config, b *storage.Bind, r *storage.Result) string {
 	var levels []string
 	consider := func(level string, applies bool, s *config.Settings) {
-		if applies && s.Lease.Default != nil && *s.Lease.Default == r.Told {
+		if applies && s.Lease.Default != nil && *s.Lease.Default == r.AckedTime {
 			levels = append(levels, level)
 		}
 	}

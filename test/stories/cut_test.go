@@ -92,7 +92,7 @@ func (w *world) endIsolation() {
 	w.regulars = nil
 }
 
-// welcomeVisitors lets the lone node hear how new clients get addresses from the majority.
+// welcomeVisitors lets the node without a quorum hear how new clients get addresses from the majority.
 func (w *world) welcomeVisitors(lone *machine) error {
 	if lone.running.Load().Cluster().InTouch() {
 		return errors.New("the node has not noticed the cut yet: wait first")
@@ -105,7 +105,7 @@ func (w *world) welcomeVisitors(lone *machine) error {
 	return nil
 }
 
-// mislead lets new clients ask only the lone node, accept offers that no node has made, and fall silent.
+// mislead lets new clients ask only the node without a quorum, accept offers that no node has made, and fall silent.
 func (w *world) mislead(lone *machine) {
 	four, six := w.newClient(quiet), w.newClient(quiet)
 	four.only = lone.address
@@ -173,7 +173,7 @@ func (c *client) follow(s clients.Schedule) bool {
 	return false
 }
 
-// noteRequest tells the judge what the lone node could give the client, if the request reaches that node.
+// noteRequest tells the judge what the node without a quorum could give the client, if the request reaches that node.
 func (c *client) noteRequest(r clients.Request) {
 	lone := c.w.lone.Load()
 	if lone == nil || !c.six && !r.Rebinds && c.server != lone.address {

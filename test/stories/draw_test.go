@@ -37,7 +37,7 @@ func draw(seed uint64) string {
 		a.takeOver, a.takeOver, a.lostHalf, a.restore, a.restore, a.revert, a.unusedRestore, a.unusedCopy,
 		a.partition, a.partition, a.outage, a.fullDisks,
 	}
-	// Only leases of at least storage.PromiseMin are repeated to clients that boot.
+	// Only leases of at least storage.LeaseTimeMin are repeated to clients that boot.
 	a.office = pick(a, 36*time.Second, 36*time.Second, 36*time.Second, 90*time.Second)
 	if a.oneIn(10) { // From two minutes on, a node does not shorten the renewal of a newcomer, but asks the log.
 		a.office = 140 * time.Second
@@ -385,7 +385,7 @@ func (a *author) escape() {
 }
 
 // longCut takes the peers of the leader away for longer than a booking and its grace period. The others stay a
-// majority, or crash after the lone node has heard them serve, or crash at once.
+// majority, or crash after the node without a quorum has heard them serve, or crash at once.
 func (a *author) longCut() {
 	lone, others := a.nodes[0], a.nodes[1:]
 	a.say("lead", lone)

@@ -20,6 +20,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/configfile"
+	"port67/storage/membership"
 )
 
 // patience is the time for which the operator waits for anything.
@@ -70,13 +71,13 @@ func (p *process) call(command func(*grpc.ClientConn) error) error {
 }
 
 // seenBy returns the machine's row in the status of a node. The row is empty if the machine is not a member.
-func (m *machine) seenBy(p *process) cluster.MemberStatus {
+func (m *machine) seenBy(p *process) membership.Member {
 	for _, row := range p.Cluster().Status().Members {
 		if row.Node.Name == m.name && !row.Node.Removed {
 			return row
 		}
 	}
-	return cluster.MemberStatus{}
+	return membership.Member{}
 }
 
 func (m *machine) found() (err error) {
@@ -241,7 +242,7 @@ func (m *machine) checkStatus(members []*machine) error {
 	if p == nil {
 		return errDown
 	}
-	rows := slices.DeleteFunc(p.Cluster().Status().Members, func(r cluster.MemberStatus) bool { return r.Node.Removed })
+	rows := slices.DeleteFunc(p.Cluster().Status().Members, func(r membership.Member) bool { return r.Node.Removed })
 	for _, row := range rows {
 		name := row.Node.Name
 		switch i := slices.IndexFunc(members, func(k *machine) bool { return k.name == name }); {

@@ -73,8 +73,8 @@ import (
 //
 //	regulars      switches on clients that renew by the timers of real clients, until mend
 //	isolate n1    cuts this node off from the others, and lets oracle.Cut judge the regulars
-//	visitors      the lone node hears how new clients get addresses from the others
-//	false-sign    new clients only pretend that to the lone node. This step needs tenants
+//	visitors      the node without a quorum hears how new clients get addresses from the others
+//	false-sign    new clients only pretend that to the node without a quorum. This step needs tenants
 //	crash-others  crashes all nodes but the lone one
 //
 // machineSteps are the other steps. They apply to each named machine in turn.

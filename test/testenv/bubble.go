@@ -14,7 +14,8 @@ import (
 // issue 78156). With one processor, only one timer fires at a time. The race detector still finds data races,
 // because it compares the order of memory accesses and not their times.
 
-// Bubble is synctest.Test on one processor. The limit applies to the whole process, so t must not be parallel.
+// Bubble is synctest.Test on one processor. The limit applies to the whole process, so t must not be
+// parallel.
 func Bubble(t *testing.T, f func(*testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

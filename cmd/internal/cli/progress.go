@@ -11,7 +11,8 @@ import (
 
 // This file shows the progress of long tasks on a terminal.
 
-// Progress is a terminal line that is overwritten repeatedly, and erased at the end. A nil Line shows nothing.
+// Progress is a terminal line that is overwritten repeatedly, and erased at the end. A nil Line shows
+// nothing.
 type Progress struct {
 	to    io.Writer
 	shown string

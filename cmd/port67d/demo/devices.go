@@ -11,7 +11,8 @@ import (
 
 // LinkConfig is the cluster configuration for the devices of Open. Its prefix is reserved for documentation
 // (RFC 5737), so nobody can mistake a simulated device for a real one.
-const LinkConfig = `# The virtual link of port67d dev. Change this text to see how the simulated devices react.
+const LinkConfig = "" +
+	`# The virtual link of port67d dev. Change this text to see how the simulated devices react.
 lease: {default: 2m, min: 1m, max: 1h}
 options:
   domain-name: example.org

@@ -53,9 +53,9 @@ type exchange struct {
 	end func(word, meaning string)
 }
 
-// AttachLink returns a virtual link without devices, on which the node has the address own in a /24. It passes
-// the messages from Receive to node.Admit, node.Standby and node.Serve, and shows them to node.Tap. It also
-// needs node.Observer. deliver gets the replies, and must not keep payload.
+// AttachLink returns a virtual link without devices, on which the node has the address own in a /24. It
+// passes the messages from Receive to node.Admit, node.Standby and node.Serve, and shows them to node.Tap. It
+// also needs node.Observer. deliver gets the replies, and must not keep payload.
 func AttachLink(node listen.Options, own netip.Addr, deliver func(from netip.Addr, payload []byte)) *Link {
 	return &Link{
 		node: node, own: own, deliver: deliver, turn: make(chan struct{}, 1),
@@ -63,8 +63,8 @@ func AttachLink(node listen.Options, own netip.Addr, deliver func(from netip.Add
 	}
 }
 
-// OpenLink is like Attach, but the link has a few devices for the subnet of Config. The devices are switched on
-// as soon as Run has been called and ready returns true.
+// OpenLink is like Attach, but the link has a few devices for the subnet of Config. The devices are switched
+// on as soon as Run has been called and ready returns true.
 func OpenLink(node listen.Options, ready func() bool) (l *Link, err error) {
 	send := func(from, to netip.Addr, b []byte) error {
 		if !to.IsValid() {

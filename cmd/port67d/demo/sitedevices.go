@@ -31,8 +31,8 @@ func relayAgents() (all []netip.Addr) {
 const (
 	// firstResident is the number of the first resident, for whose hardware address Config has a reservation.
 	firstResident = 0x1c2b01
-	// residentRenewal is the renewal interval of the first resident. It is far below T1, so that the console always
-	// has traffic to show. Each further resident waits one second longer, which spreads the renewals.
+	// residentRenewal is the renewal interval of the first resident. It is far below T1, so that the console
+	// always has traffic to show. Each further resident waits one second longer, which spreads the renewals.
 	residentRenewal = 10 * time.Second
 	// A visitor releases its address after visit, and returns after absence.
 	visit, absence = 45 * time.Second, 15 * time.Second

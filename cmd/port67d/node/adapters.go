@@ -7,8 +7,9 @@ import (
 
 	"port67/cluster"
 	"port67/server"
-	"port67/server/admin"
+	"port67/server/admin/alarms"
 	"port67/server/metrics"
+	"port67/storage/membership"
 )
 
 // clusterAdapter adapts a cluster.Node to the interfaces of packages server and admin, which do not import
@@ -39,11 +40,11 @@ func (s standby) StandBy(in server.Datagram) bool  { return s.n.server.StandBy(i
 func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.server.Sweep() }
 
 // foreignServers converts the list of other DHCP servers to its admin API form.
-func foreignServers(list []server.ForeignServer) []admin.ForeignServer {
-	var out []admin.ForeignServer
+func foreignServers(list []server.ForeignServer) []alarms.ForeignServer {
+	var out []alarms.ForeignServer
 	for i := range list {
 		f := &list[i]
-		out = append(out, admin.ForeignServer{
+		out = append(out, alarms.ForeignServer{
 			Addr: f.Addr, Source: f.Source, Offered: f.Offered, Hardware: f.Hardware, Interface: f.Interface,
 			LastReply: f.Word(), Heard: f.Heard, Named: f.Named, First: f.First, Last: f.Last, Known: f.Known,
 		})
@@ -61,7 +62,7 @@ func (a clusterAdapter) stats() metrics.Stats {
 	return s
 }
 
-func statsOf(s cluster.Status, now time.Time) metrics.Stats {
+func statsOf(s membership.Status, now time.Time) metrics.Stats {
 	out := metrics.Stats{
 		Term: s.Term, CommitIndex: s.CommitIndex, AppliedIndex: s.AppliedIndex, Leader: s.Leader == s.Self,
 		LeaderKnown: s.Leader != "", LossesBearable: s.LossesBearable, SnapshotAge: -1,

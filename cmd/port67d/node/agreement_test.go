@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"port67/cluster"
+	"port67/storage/membership"
 )
 
 func TestAdminAddr(t *testing.T) {
@@ -31,7 +31,7 @@ func TestStatsOf_SnapshotAge(t *testing.T) {
 		"clock set back":    {now.Add(time.Hour), 0},
 		"at this very time": {now, 0},
 	} {
-		if got := statsOf(cluster.Status{SnapshotAt: tt.at}, now).SnapshotAge; got != tt.want {
+		if got := statsOf(membership.Status{SnapshotAt: tt.at}, now).SnapshotAge; got != tt.want {
 			t.Errorf("%s: age %v, want %v", name, got, tt.want)
 		}
 	}

@@ -54,7 +54,7 @@ func (n *Node) listenForBoot() {
 	}
 	n.boot = bootserver.New(bootserver.Options{
 		Node: s.Name, Folder: s.BootFolder, Rate: rate, Read: n.readServed, Count: n.counts.BootRequest,
-		Alone: n.Alone, Log: n.log,
+		NoQuorumCopy: n.NoQuorumCopy, Log: n.log,
 		Witness: s.Witness, InTouch: func() bool { return n.cluster.InTouch() }, Secrets: s.Secrets(),
 		BlockSize: s.BootBlockSize, SinglePort: s.BootOnePort,
 		Opened: func(err error) { n.closed.Note("boot.folder", err) },

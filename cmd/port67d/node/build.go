@@ -18,6 +18,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
+	"port67/server/admin/alarms"
 	"port67/server/admin/authz"
 	"port67/server/admin/sso"
 	"port67/server/boot/bootserver"
@@ -248,7 +249,7 @@ func (n *Node) newServer() *server.Server {
 		Timekeeper: n.cluster,
 		Changes:    changeFeed{n.cluster.Changes(), n.cluster},
 		Notifier:   &n.wires,
-		Alone:      n,
+		NoQuorum:   n,
 
 		Sender:       sender,
 		Sender6:      sender,
@@ -349,7 +350,7 @@ func (n *Node) openAdmin(messages *tap.Tap) (*admin.Server, error) {
 		Cluster:   n.cluster,
 		Restarter: n.cluster,
 		Leads:     n.cluster.Leads,
-		Continue:  n.cluster.Continue,
+		TakeOver:  n.cluster.TakeOver,
 		WayBack:   func() []string { return n.host.WayBack(n) },
 		AskNode:   n.askAlarms,
 		AskReport: n.cluster.AskReport,
@@ -363,7 +364,7 @@ func (n *Node) openAdmin(messages *tap.Tap) (*admin.Server, error) {
 		Unserved:        n.listener.Unserved,
 		UnservedClients: n.server.UnservedClients,
 		WaitingDevices:  n.server.WaitingDevices,
-		Foreign:         func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
+		Foreign:         func() []alarms.ForeignServer { return foreignServers(n.server.ForeignServers()) },
 		SeenShared:      n.server.SeenShared,
 		Omissions:       n.server.Omissions,
 

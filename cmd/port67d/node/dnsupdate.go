@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"port67/server/admin"
+	"port67/server/admin/dnsnames"
 	"port67/server/dns/ddns/ddnsclient"
 	"port67/server/dns/ddns/gss"
 	"port67/server/dns/ddns/writer"
@@ -23,11 +23,11 @@ func (n *Node) newWriter() *writer.Writer {
 }
 
 // checkZone asks the servers of a zone whether they accept updates from this node.
-func checkZone(ctx context.Context, z *config.Zone, key *zone.Key) []admin.ZoneCheck {
+func checkZone(ctx context.Context, z *config.Zone, key *zone.Key) []dnsnames.ZoneCheck {
 	checked := newUpdater().Check(ctx, z, key)
-	out := make([]admin.ZoneCheck, 0, len(checked))
+	out := make([]dnsnames.ZoneCheck, 0, len(checked))
 	for _, c := range checked {
-		out = append(out, admin.ZoneCheck(c))
+		out = append(out, dnsnames.ZoneCheck(c))
 	}
 	return out
 }

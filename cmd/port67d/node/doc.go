@@ -8,11 +8,11 @@
 //	components.go stop.go    the components that run; the order in which they start and stop
 //	selfreport.go            the readiness and the statistics of this node
 //	wires.go                 the notices between the servers of the nodes
-//	adapters.go asked.go    adapters between packages cluster and server, and the packages that use them
+//	adapters.go asked.go     adapters between packages cluster and server, and the packages that use them
 //	listener.go witness.go   the connection to the clients, and service addresses; the listener of a witness
 //	addresses.go             the warning about listen addresses that the machine lacks
 //	sources.go               which relay agents and links the nodes receive
-//	noquorum.go                 reservations that are served without a quorum
+//	noquorum.go              reservations that are served without a quorum
 //	boot.go                  the server for boot files
 //	dnsupdate.go             names in the zones of DNS servers
 //	kea.go                   the console, and Kea's command API

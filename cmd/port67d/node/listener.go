@@ -109,7 +109,7 @@ func (n *Node) holdAddresses(ctx context.Context) error {
 		n.holding.Store(n.withServiceLinks(compared, all))
 		hold := func() error { return n.listener.HoldAmong(mine, others) }
 		if l, ok := n.listener.(*listen.Listener); ok && !inTouch && n.cluster.Serving() && compared.MayOwn() {
-			hold = func() error { return l.HoldAlone(all, patience) }
+			hold = func() error { return l.HoldWithoutQuorum(all, patience) }
 		}
 		trouble := ""
 		if err := hold(); err != nil {

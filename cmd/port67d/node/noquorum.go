@@ -6,20 +6,20 @@ import (
 	"port67/storage/noquorum"
 )
 
-// Alone returns the reservations that the node serves now without a quorum, or nil.
-func (n *Node) Alone() *noquorum.Copy { return n.cluster.Alone() }
+// NoQuorumCopy returns the reservations that the node serves now without a quorum, or nil.
+func (n *Node) NoQuorumCopy() *noquorum.Copy { return n.cluster.NoQuorumCopy() }
 
-// GrantedAlone writes a lease that is in no Raft log to the lease log.
-func (n *Node) GrantedAlone(l lease.Lease) {
+// GrantedWithoutQuorum writes a lease that is in no Raft log to the lease log.
+func (n *Node) GrantedWithoutQuorum(l lease.Lease) {
 	if n.leaseLog != nil {
-		n.leaseLog.NoteAlone(l)
+		n.leaseLog.NoteWithoutQuorum(l)
 	}
 }
 
 // readServed calls f with the state from which clients are served. A node that has restarted without a quorum
 // has applied an old state or none.
 func (n *Node) readServed(f func(storage.View)) {
-	if c := n.Alone(); c != nil {
+	if c := n.NoQuorumCopy(); c != nil {
 		f(c.View())
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	"port67/cluster/journal"
 	"port67/storage/disk/diskspace"
+	"port67/storage/history"
 )
 
 // outputs returns the result of the last write of each optional output, by its name in alarms.
@@ -31,7 +32,7 @@ var errLeaseLogPaused = errors.New("paused, because it shares the disk of the da
 	"filling up: move old files away, or set lease-log.keep in the node file")
 
 // eventsForLeaseLog returns the next piece of the journal, unless the lease log must not grow.
-func (n *Node) eventsForLeaseLog(p journal.Place) ([]journal.Record, journal.Place, error) {
+func (n *Node) eventsForLeaseLog(p journal.Place) ([]history.Record, journal.Place, error) {
 	if takesScarceSpace(n.settings.LeaseLog, n.settings.Data, n.cluster.DiskNeeded()) {
 		return nil, p, errLeaseLogPaused
 	}

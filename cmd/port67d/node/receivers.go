@@ -9,7 +9,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
-	"port67/server/admin"
+	"port67/server/admin/alarms"
 	"port67/server/notify"
 	"port67/storage"
 	"port67/storage/config"
@@ -22,7 +22,7 @@ import (
 func (n *Node) newEventNotifier() *notify.Notifier {
 	return notify.New(notify.Options{
 		Leads: n.publishes, Reader: n.cluster, Proposer: n.cluster, Follow: n.cluster.HistoryFrom,
-		Teller: n.admin.Teller(), Observer: n.counts, Connect: n.connect, Log: n.log,
+		Events: n.admin.EventSource(), Observer: n.counts, Connect: n.connect, Log: n.log,
 	})
 }
 
@@ -76,9 +76,9 @@ func (n *Node) ownAlarms() *peerv1.AlarmsReply {
 }
 
 // askAlarms returns the problems that only another node can see.
-func (n *Node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeReport, error) {
+func (n *Node) askAlarms(ctx context.Context, id storage.NodeID) (alarms.NodeReport, error) {
 	reply, err := n.cluster.AskAlarms(ctx, id)
-	report := admin.NodeReport{Alarms: reply.GetAlarms(), Waiting: decodeWaiting(reply.GetWaiting())}
+	report := alarms.NodeReport{Alarms: reply.GetAlarms(), Waiting: decodeWaiting(reply.GetWaiting())}
 	if reply != nil {
 		report.Site = reply.SiteCertificate
 	}

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	peerv1 "port67/proto/peer/v1"
-	"port67/server/admin"
+	"port67/server/admin/activity"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage/lease"
@@ -20,8 +20,8 @@ func (n *Node) report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1.R
 const memoryFile = "memory"
 
 // work measures the work of this node for the graphs of the console.
-func (n *Node) work() admin.Work {
-	w := admin.Work{
+func (n *Node) work() activity.Work {
+	w := activity.Work{
 		Leases: n.counts.Leases(), Longest: n.counts.TakeLongest(), Waiting: n.server.WaitingClients(),
 	}
 	_, w.Answers, w.AnswerTime = n.counts.Exchanges()

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"port67/server/admin"
+	"port67/server/admin/alarms"
+	"port67/server/admin/members"
 	"port67/server/metrics"
 	"port67/storage"
 	"port67/storage/membership/condition"
@@ -24,20 +26,20 @@ func (n *Node) Unready() error {
 	routing := n.sources.Comparison().Routing
 	c = c.With(routing.Findings(), routing.Text())
 	now := condition.Local{
-		Member:  c,
-		Name:    n.settings.Name,
-		InTouch: n.cluster.InTouch(),
-		Drained: n.cluster.Drained(),
-		Shares:  n.cluster.Shares(),
-		Witness: n.settings.Witness,
-		Alone:   n.Alone().Len() > 0,
+		Member:        c,
+		Name:          n.settings.Name,
+		InTouch:       n.cluster.InTouch(),
+		Drained:       n.cluster.Drained(),
+		Shares:        n.cluster.Shares(),
+		Witness:       n.settings.Witness,
+		WithoutQuorum: n.NoQuorumCopy().Len() > 0,
 	}
 	n.cluster.Read(func(v storage.View) { now.Configured = v.Revision() > 0 })
 	if err := now.Unready(); err != nil {
 		return err
 	}
-	for _, i := range admin.Impairments(n.cluster, admin.Exchanges{}) {
-		if i.Kind == admin.ImpairedCommits {
+	for _, i := range admin.Impairments(n.cluster, alarms.Exchanges{}) {
+		if i.Kind == alarms.ImpairedCommits {
 			return errors.New(i.Text)
 		}
 	}
@@ -58,32 +60,32 @@ func (n *Node) stats() metrics.Stats {
 }
 
 // traffic returns the message counters of the metrics for the admin API.
-func (n *Node) traffic() []admin.Traffic {
-	var out []admin.Traffic
+func (n *Node) traffic() []members.Traffic {
+	var out []members.Traffic
 	n.counts.Packets(func(kind, outcome string, count uint64) {
-		out = append(out, admin.Traffic{Type: kind, Outcome: outcome, Messages: count})
+		out = append(out, members.Traffic{Type: kind, Outcome: outcome, Messages: count})
 	})
 	return out
 }
 
 // exchanges returns the exchange counters of the metrics for the admin API.
-func (n *Node) exchanges() (e admin.Exchanges) {
+func (n *Node) exchanges() (e alarms.Exchanges) {
 	e.Ended, e.Answered, e.AnswerTime = n.counts.Exchanges()
 	e.Listener = n.listener
 	return e
 }
 
 // examine checks this machine's disk, certificate and clock for the admin API.
-func (n *Node) examine() (admin.Examination, error) {
+func (n *Node) examine() (members.Examination, error) {
 	room, took, err := n.cluster.ExamineDisk()
 	if err != nil {
-		return admin.Examination{}, err
+		return members.Examination{}, err
 	}
 	cert, err := n.cluster.Certificate(nil)
 	if err != nil {
-		return admin.Examination{}, err
+		return members.Examination{}, err
 	}
-	return admin.Examination{
+	return members.Examination{
 		DataFolder:         n.settings.Data,
 		FreeBytes:          room.Free,
 		TotalBytes:         room.Total,

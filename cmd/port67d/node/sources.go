@@ -13,6 +13,7 @@ import (
 	"port67/server/metrics"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/membership"
 )
 
 // sourcesFile is the name of the file in the data folder that lists the relay agents of this node.
@@ -24,7 +25,7 @@ func (n *Node) newSources() *coverage.Collector {
 		Table: coverage.NewTable(n.config, time.Now()), Path: filepath.Join(n.settings.Data, sourcesFile),
 		Log:    n.log,
 		Host:   n.reach,
-		Status: func() admin.ClusterStatus { return n.cluster.Status() },
+		Status: func() membership.Status { return n.cluster.Status() },
 		Ask: func(ctx context.Context, id storage.NodeID, forget netip.Addr) ([]byte, error) {
 			return n.cluster.AskSources(ctx, id, forget)
 		},

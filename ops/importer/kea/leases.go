@@ -147,7 +147,7 @@ func (s *Leases) Another(now int64) {
 // who names the client of l.
 func (l *Lease) who() string {
 	if len(l.CHAddr) > 0 {
-		return lease.HardwareWords(l.CHAddr)
+		return lease.FormatHardware(l.CHAddr)
 	}
 	return l.Key().String()
 }

@@ -379,8 +379,8 @@ func (w *LeaseWriter) Write(l *Lease) {
 	if len(l.RelayInfo) > 0 {
 		context = fmt.Sprintf(`{ "ISC": { "relay-agent-info": { "sub-options": "0x%X" } } }`, l.RelayInfo)
 	}
-	_, _ = fmt.Fprintf(w.w, "%s,%s,%s,%d,%d,%d,0,0,%s,%d,%s,0\n", l.Addr, lease.HardwareWords(l.CHAddr),
-		lease.HardwareWords(l.ClientID), l.Lifetime, l.Expire, l.SubnetID, escape(strings.ToLower(l.Hostname)),
+	_, _ = fmt.Fprintf(w.w, "%s,%s,%s,%d,%d,%d,0,0,%s,%d,%s,0\n", l.Addr, lease.FormatHardware(l.CHAddr),
+		lease.FormatHardware(l.ClientID), l.Lifetime, l.Expire, l.SubnetID, escape(strings.ToLower(l.Hostname)),
 		state,
 		escape(context))
 }

@@ -84,11 +84,11 @@ func auditVerbs(method string) (verb, done string) {
 	return "change", "changed"
 }
 
-// auditWords describes an audit record in the words of the configuration's history, as in "lease 10.67.1.5
-// released". changes lists the changes of the record's revision, if the record has created one. The subject
-// contains names that users chose, so it is never taken apart: the verb precedes a subject that may end in
-// details.
-func auditWords(r *access.Record, changes []string) string {
+// describeRecord describes an audit record in the words of the configuration's history, as in "lease
+// 10.67.1.5 released". changes lists the changes of the record's revision, if the record has created one. The
+// subject contains names that users chose, so it is never taken apart: the verb precedes a subject that may
+// end in details.
+func describeRecord(r *access.Record, changes []string) string {
 	_, method, _ := strings.Cut(r.Method, "/")
 	verb, done := auditVerbs(method)
 	what, details := cmp.Or(r.Subject, "the cluster"), ""
@@ -150,10 +150,10 @@ func (s *Service) describer(ctx context.Context) func(*access.Record) *adminv1.A
 				out.Changes = storedChanges(r)
 			}
 		}
-		words := auditWords(r, out.GetChanges())
+		words := describeRecord(r, out.GetChanges())
 		if r.Method == "AccessService/UpdateAccount" {
 			for _, o := range readable(ctx, r).Objects {
-				words += ": " + o.FieldWords()
+				words += ": " + o.DescribeFields()
 			}
 		}
 		out.Description = &words
@@ -174,7 +174,7 @@ func storedChanges(r *access.Record) (words []string) {
 	isComment := func(o access.DiffObject) bool { return o.Name == auditvalues.Revision(r.Revision) }
 	d.Objects = slices.DeleteFunc(d.Objects, isComment)
 	for _, o := range d.Objects[:min(len(d.Objects), named)] {
-		words = append(words, o.Words())
+		words = append(words, o.Describe())
 	}
 	if rest := len(d.Objects) - len(words) + d.Omitted; rest > 0 {
 		words = append(words, fmt.Sprintf("%d more", rest))

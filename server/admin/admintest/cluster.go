@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"port67/server/admin"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // epoch is the wall time of lease.Genesis in the fake cluster. It is far in the future, so that output does
@@ -336,11 +336,11 @@ func (c *Cluster) Self() storage.NodeID { return Self }
 
 // Status describes the members. While the quorum is lost, only n1 is alive. The digest is a constant, so that
 // output does not change when the state gets new fields.
-func (c *Cluster) Status() admin.ClusterStatus {
+func (c *Cluster) Status() membership.Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	v := storage.ViewOf(c.state)
-	st := admin.ClusterStatus{
+	st := membership.Status{
 		ClusterID: ClusterID, Self: Self, Leader: c.leader, Term: 7, CommitIndex: c.index, AppliedIndex: v.Index(),
 		Digest: [32]byte{0xd1, 0x9e, 0x57}, Clock: v.Clock(), Level: v.Level(), BucketEpoch: 4,
 		Revision: v.Revision(),
@@ -350,7 +350,7 @@ func (c *Cluster) Status() admin.ClusterStatus {
 			continue
 		}
 		alive := c.lost == nil || n.ID == Self
-		m := admin.MemberStatus{
+		m := membership.Member{
 			Node: n, Voter: true, Leader: n.ID == c.leader, Alive: alive, Buckets: 85,
 			Answered: new(uint64(100 * (len(st.Members) + 1))),
 		}

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
+	"port67/server/admin/dnsnames"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -33,7 +33,7 @@ func (c *Cluster) AddZones() error {
 		return zone.Record{Addr: netip.MustParseAddr(a), Name: name, Client: client, Written: c.now}
 	}
 	laptop := record("10.67.1.5", "laptop.example.org", Client(5, "").Key)
-	laptop.Forward, laptop.Reverse = zone.Standing, zone.Standing
+	laptop.Forward, laptop.Reverse = zone.Present, zone.Present
 	old := record("10.67.1.5", "ada.example.org", Client(5, "").Key)
 	old.Reverse = zone.Uncertain
 	printer := record("10.67.0.100", "printer.example.org", "")
@@ -45,9 +45,9 @@ func (c *Cluster) AddZones() error {
 }
 
 // CheckZone simulates the DNS servers of AddZones: the first accepts updates, and the second does not.
-func CheckZone(_ context.Context, z *config.Zone, _ *zone.Key) (out []admin.ZoneCheck) {
+func CheckZone(_ context.Context, z *config.Zone, _ *zone.Key) (out []dnsnames.ZoneCheck) {
 	for i, s := range z.Servers {
-		out = append(out, admin.ZoneCheck{Server: s})
+		out = append(out, dnsnames.ZoneCheck{Server: s})
 		if i > 0 {
 			out[i].Err = errors.New("it takes no dynamic updates: switch them on there")
 		}

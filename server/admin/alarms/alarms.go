@@ -10,11 +10,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
 	"port67/storage/shortage"
 )
@@ -40,8 +40,8 @@ func (r raised) add(a *Alarm) {
 }
 
 // sharedAlarms returns the alarms that every node derives from its state and from its view of the members.
-// standing holds the previous texts by subject.
-func (fi *Finder) sharedAlarms(st *api.ClusterStatus, outlook *Outlook, standing map[string]string) raised {
+// active holds the previous texts by subject.
+func (fi *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, active map[string]string) raised {
 	alarms, measured := raised{}, []string{ImpairedCommits, impairedDisk, impairedDistance}
 	fi.addCluster(alarms, st, outlook)
 	addMembers(alarms, st)
@@ -55,7 +55,7 @@ func (fi *Finder) sharedAlarms(st *api.ClusterStatus, outlook *Outlook, standing
 			continue // A frozen node is one problem.
 		}
 		// A text with a measurement stays as it was raised, because each new value would raise the alarm again.
-		if before, is := standing[i.Subject]; is && slices.Contains(measured, i.Kind) {
+		if before, is := active[i.Subject]; is && slices.Contains(measured, i.Kind) {
 			a.Text, a.Details = before, a.GetSubject()+": "+a.GetText()
 		}
 		alarms.add(a)
@@ -64,15 +64,15 @@ func (fi *Finder) sharedAlarms(st *api.ClusterStatus, outlook *Outlook, standing
 }
 
 // addCluster adds the alarms about the quorum, the leader, and unfinished work on the cluster.
-func (fi *Finder) addCluster(alarms raised, st *api.ClusterStatus, outlook *Outlook) {
+func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *Outlook) {
 	if st.Leader != "" || st.LeaderOfOthers != "" || st.LossesBearable < 0 || fi.alarms.led.IsZero() {
 		fi.alarms.led = time.Now()
 	}
 	switch without := time.Since(fi.alarms.led); {
 	case st.LossesBearable < 0:
 		details := "the quorum is lost: new clients get no address, and existing leases gradually expire"
-		if st.ServedAlone > 0 {
-			details = "the quorum is lost: " + aloneWords(st) + ", and their leases gradually expire"
+		if st.ServedWithoutQuorum > 0 {
+			details = "the quorum is lost: " + describeNoQuorum(st) + ", and their leases gradually expire"
 		}
 		alarms.add(quorumLost.of("", &Alarm{Subject: "quorum", Text: quorumMargin(*st), Details: details}))
 	case without > settleTime:
@@ -129,7 +129,7 @@ func addUpgrade(alarms raised, nodes []*adminv1.Node, level uint32) {
 }
 
 // addRecovery adds the alarm about a recovery after a restore, or completes the alarm about its closed pools.
-func (fi *Finder) addRecovery(alarms raised) {
+func (fi *Evaluator) addRecovery(alarms raised) {
 	if fi.Recovery == nil {
 		return
 	}
@@ -152,7 +152,7 @@ func (fi *Finder) addRecovery(alarms raised) {
 }
 
 // addMargin adds the alarm about a cluster that cannot lose another node.
-func addMargin(alarms raised, st *api.ClusterStatus, nodes []*adminv1.Node, outlook *Outlook) {
+func addMargin(alarms raised, st *membership.Status, nodes []*adminv1.Node, outlook *Outlook) {
 	a := &Alarm{Subject: "margin", Text: "if one more node fails, the quorum is lost"}
 	switch {
 	case st.LossesBearable < 0:
@@ -170,7 +170,7 @@ func addMargin(alarms raised, st *api.ClusterStatus, nodes []*adminv1.Node, outl
 	case checks.IsPair(nodes):
 		a.Text = "if one of the two nodes fails, new clients get no address until you act"
 		a.Remedy = checks.PairAdvice
-	case len(nodes) >= 3 && learnerWords(*st) != "":
+	case len(nodes) >= 3 && describeLearners(*st) != "":
 		a.Text = "the cluster can lose no node until the new nodes have their votes"
 		a.Remedy = "wait: a new node gets its vote when it has kept up with the log for ten seconds"
 	}
@@ -182,13 +182,13 @@ func addMargin(alarms raised, st *api.ClusterStatus, nodes []*adminv1.Node, outl
 const longDown = 10 * time.Minute
 
 // isThirdVoter reports whether m is one of three voters, and the other two have a quorum.
-func isThirdVoter(st *api.ClusterStatus, m *api.MemberStatus) bool {
-	voters := redundancy.SiteOf(st.Members).Where(func(m *api.MemberStatus) bool { return m.Voter })
+func isThirdVoter(st *membership.Status, m *membership.Member) bool {
+	voters := redundancy.SiteOf(st.Members).Where(func(m *membership.Member) bool { return m.Voter })
 	return m.Voter && voters.Len() == 3 && st.LossesBearable == 0
 }
 
 // addMembers adds the alarms about members that are not responding, or that report trouble.
-func addMembers(alarms raised, st *api.ClusterStatus) {
+func addMembers(alarms raised, st *membership.Status) {
 	for i := range st.Members {
 		m := &st.Members[i]
 		if m.Node.Removed || m.Condition().Sound() {
@@ -232,7 +232,7 @@ func knownAge(d time.Duration) *durationpb.Duration {
 }
 
 // addQuarantines adds alarms for reserved addresses that are out of service.
-func (fi *Finder) addQuarantines(alarms raised) {
+func (fi *Evaluator) addQuarantines(alarms raised) {
 	fi.Cluster.Read(func(v storage.View) {
 		if v.Config() == nil {
 			return

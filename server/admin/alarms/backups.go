@@ -4,10 +4,10 @@ import (
 	"strings"
 	"time"
 
-	"port67/server/admin/api"
 	"port67/server/admin/localstore"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/membership"
 )
 
 const (
@@ -30,7 +30,7 @@ func BackupNote(at time.Time) *localstore.Note {
 }
 
 // addBackups adds the alarm about backups that have stopped, or have never begun.
-func (fi *Finder) addBackups(alarms raised, st *api.ClusterStatus) {
+func (fi *Evaluator) addBackups(alarms raised, st *membership.Status) {
 	if st.Revision == 0 || st.Unapplied > 0 {
 		return
 	}

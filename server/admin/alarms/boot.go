@@ -13,7 +13,7 @@ type BootServer interface {
 }
 
 // BootFolder describes the boot files of this node. It returns nil if there is nothing to describe.
-func (fi *Finder) BootFolder() *adminv1.BootFolder {
+func (fi *Evaluator) BootFolder() *adminv1.BootFolder {
 	if fi.Boot == nil {
 		return nil
 	}
@@ -21,7 +21,7 @@ func (fi *Finder) BootFolder() *adminv1.BootFolder {
 }
 
 // BootFetches returns the last requests for boot files that this node has received from these addresses.
-func (fi *Finder) BootFetches(addresses []string) []*adminv1.BootFetch {
+func (fi *Evaluator) BootFetches(addresses []string) []*adminv1.BootFetch {
 	if fi.Boot == nil {
 		return nil
 	}
@@ -29,7 +29,7 @@ func (fi *Finder) BootFetches(addresses []string) []*adminv1.BootFetch {
 }
 
 // BootImpairments returns an impairment if machines cannot boot from this node.
-func (fi *Finder) BootImpairments() []Impairment {
+func (fi *Evaluator) BootImpairments() []Impairment {
 	if fi.Boot == nil {
 		return nil
 	}

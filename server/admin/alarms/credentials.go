@@ -35,20 +35,20 @@ func lifetimeOf(t *access.Token) time.Duration {
 }
 
 // NoteToken records that a caller has used a token, or a certificate of an account, which expires after left.
-func (fi *Finder) NoteToken(t *access.Token, left time.Duration) {
+func (fi *Evaluator) NoteToken(t *access.Token, left time.Duration) {
 	if !t.Session {
 		fi.noteUse(tokenPrefix+t.ID(), lifetimeOf(t), left)
 	}
 }
 
 // NoteAdminCertificate records that a caller has used admin.crt.
-func (fi *Finder) NoteAdminCertificate(cert *x509.Certificate) {
+func (fi *Evaluator) NoteAdminCertificate(cert *x509.Certificate) {
 	end := cert.NotAfter
 	fi.noteUse(adminPrefix+end.UTC().Format(time.RFC3339), end.Sub(cert.NotBefore), time.Until(end))
 }
 
 // noteUse lets a credential count as in use for a third of its lifetime, if its alarm is due by then.
-func (fi *Finder) noteUse(key string, lifetime, left time.Duration) {
+func (fi *Evaluator) noteUse(key string, lifetime, left time.Duration) {
 	keep := min(lifetime/3, useMax) + useStep
 	if lifetime < lifetimeMin || left > warningTime(lifetime)+keep {
 		return
@@ -61,7 +61,7 @@ func (fi *Finder) noteUse(key string, lifetime, left time.Duration) {
 
 // addCredentials adds the alarms about tokens and client certificates that are in use, and that expire soon
 // or have expired recently.
-func (fi *Finder) addCredentials(alarms raised) {
+func (fi *Evaluator) addCredentials(alarms raised) {
 	for _, t := range fi.usedTokens() {
 		if left := fi.TimeLeft(&t); left < warningTime(lifetimeOf(&t)) {
 			alarms.add(expiring(credentialName(&t), fi.Deadline(t.Created, t.Expires).AsTime(), left, replacement(&t)))
@@ -95,7 +95,7 @@ func replacement(t *access.Token) string {
 }
 
 // inUse returns the keys of the notes with a prefix that still count, without the prefix.
-func (fi *Finder) inUse(prefix string) map[string]bool {
+func (fi *Evaluator) inUse(prefix string) map[string]bool {
 	used := map[string]bool{}
 	for _, n := range fi.Memory.List(prefix) {
 		if time.Now().UnixMilli() <= n.GetEnd()+n.GetKeep() {
@@ -106,7 +106,7 @@ func (fi *Finder) inUse(prefix string) map[string]bool {
 }
 
 // usedTokens returns the tokens of enabled accounts that are in use.
-func (fi *Finder) usedTokens() (out []access.Token) {
+func (fi *Evaluator) usedTokens() (out []access.Token) {
 	used := fi.inUse(tokenPrefix)
 	if len(used) == 0 {
 		return nil

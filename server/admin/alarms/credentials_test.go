@@ -12,7 +12,7 @@ import (
 
 func TestAdminCertificate_InUse(t *testing.T) {
 	for daysLeft, want := range map[int]int{300: 0, 20: 0, 10: 1, -1: 1, -15: 0} {
-		fi, alarms := &Finder{Memory: &localstore.Store{}}, raised{}
+		fi, alarms := &Evaluator{Memory: &localstore.Store{}}, raised{}
 		end := time.Now().AddDate(0, 0, daysLeft)
 		fi.NoteAdminCertificate(&x509.Certificate{NotBefore: end.AddDate(-1, 0, 0), NotAfter: end})
 		fi.addCredentials(alarms)
@@ -23,7 +23,7 @@ func TestAdminCertificate_InUse(t *testing.T) {
 }
 
 func TestToken_OfAMonthlyJob(t *testing.T) {
-	fi := &Finder{Memory: &localstore.Store{}}
+	fi := &Evaluator{Memory: &localstore.Store{}}
 	token := &access.Token{Account: "robot", Name: "report", Role: access.Viewer, Expires: 90 * 86400}
 	fi.NoteToken(token, 29*24*time.Hour)
 	if len(fi.inUse(tokenPrefix)) != 1 {

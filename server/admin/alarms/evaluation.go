@@ -17,8 +17,8 @@ import (
 	"port67/internal/chanlock"
 	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 const (
@@ -34,8 +34,8 @@ const (
 	cheapScan = 10_000
 )
 
-// Standing is the result of one evaluation of the alarms. It never changes.
-type Standing struct {
+// Evaluation is the result of one evaluation of the alarms. It never changes.
+type Evaluation struct {
 	// Texts holds the text of each active alarm by its subject. The caller must not modify the map.
 	Texts map[string]string
 
@@ -63,7 +63,7 @@ type beginning struct {
 }
 
 // Alarm returns a copy of the alarm with the subject, or nil if it is not active.
-func (s *Standing) Alarm(subject string) *Alarm {
+func (s *Evaluation) Alarm(subject string) *Alarm {
 	if s.alarms[subject] == nil {
 		return nil
 	}
@@ -90,21 +90,21 @@ type alarms struct {
 	audited uint64
 	// outdated is true if a mute or the configuration has changed since the last evaluation began.
 	outdated atomic.Bool
-	// standing can be read without mu, so that two nodes that ask each other do not wait for each other.
-	standing atomic.Pointer[Standing]
-	reports  atomic.Pointer[map[storage.NodeID]*NodeReport] // those of peers
+	// latest can be read without mu, so that two nodes that ask each other do not wait for each other.
+	latest  atomic.Pointer[Evaluation]
+	reports atomic.Pointer[map[storage.NodeID]*NodeReport] // those of peers
 }
 
 // last returns the result of the last evaluation, which is empty before the first.
-func (a *alarms) last() *Standing {
-	if s := a.standing.Load(); s != nil {
+func (a *alarms) last() *Evaluation {
+	if s := a.latest.Load(); s != nil {
 		return s
 	}
-	return &Standing{}
+	return &Evaluation{}
 }
 
 // Run evaluates the alarms until ctx ends, so that their beginning is known even if nobody was watching.
-func (fi *Finder) Run(ctx context.Context) error {
+func (fi *Evaluator) Run(ctx context.Context) error {
 	for pause := AlarmPause; wallclock.Sleep(ctx, fi.alarms.pause.expect(pause)); {
 		pause = min(max(AlarmPause, scanShare*fi.AlarmsNow().scan), idlePauseMax)
 	}
@@ -112,17 +112,17 @@ func (fi *Finder) Run(ctx context.Context) error {
 }
 
 // AlarmsNow returns the active alarms. The result is cached for AlarmPause.
-func (fi *Finder) AlarmsNow() *Standing { return fi.alarmsWithin(AlarmPause, reportPause) }
+func (fi *Evaluator) AlarmsNow() *Evaluation { return fi.alarmsWithin(AlarmPause, reportPause) }
 
 // List returns the active alarms for an operator who asks, with the most urgent first, and the verdict.
-func (fi *Finder) List() *adminv1.ListAlarmsResponse {
+func (fi *Evaluator) List() *adminv1.ListAlarmsResponse {
 	return fi.freshAlarms().List()
 }
 
 // ListFor is like List, but omits the alarms about other subnets. On a large site, it accepts the result of
 // the last periodic evaluation.
-func (fi *Finder) ListFor(subnets []string) *adminv1.ListAlarmsResponse {
-	var all *Standing
+func (fi *Evaluator) ListFor(subnets []string) *adminv1.ListAlarmsResponse {
+	var all *Evaluation
 	if fi.needsEvaluation() {
 		all = fi.freshAlarms()
 	} else {
@@ -139,7 +139,7 @@ func (fi *Finder) ListFor(subnets []string) *adminv1.ListAlarmsResponse {
 }
 
 // freshAlarms returns the alarms for an operator, who may have just removed a cause.
-func (fi *Finder) freshAlarms() *Standing {
+func (fi *Evaluator) freshAlarms() *Evaluation {
 	if fi.needsEvaluation() {
 		fi.Reconsider()
 	}
@@ -148,7 +148,7 @@ func (fi *Finder) freshAlarms() *Standing {
 
 // needsEvaluation reports whether an operator must get a new result. An earlier result counts only if the
 // search for full pools is expensive, and the quorum and the configuration are the same.
-func (fi *Finder) needsEvaluation() bool {
+func (fi *Evaluator) needsEvaluation() bool {
 	st, last := fi.Cluster.Status(), fi.alarms.last()
 	var cheap bool
 	fi.Cluster.Read(func(v storage.View) { cheap = v.LeaseCount() < cheapScan })
@@ -156,7 +156,7 @@ func (fi *Finder) needsEvaluation() bool {
 }
 
 // List returns copies of the alarms, with the most urgent first, and the verdict.
-func (s *Standing) List() *adminv1.ListAlarmsResponse {
+func (s *Evaluation) List() *adminv1.ListAlarmsResponse {
 	list := &adminv1.ListAlarmsResponse{Mutes: s.mutes}
 	for _, a := range s.alarms.ranked() {
 		list.Alarms = append(list.Alarms, s.Alarm(a.GetSubject()))
@@ -170,7 +170,7 @@ func (s *Standing) List() *adminv1.ListAlarmsResponse {
 
 // alarmsWithin returns the active alarms. It evaluates them if the last result has reached the age own, and
 // then asks the other nodes if their reports have reached the age peers.
-func (fi *Finder) alarmsWithin(own, peers time.Duration) *Standing {
+func (fi *Evaluator) alarmsWithin(own, peers time.Duration) *Evaluation {
 	a := &fi.alarms
 	if a.pause.settling(a.last().looked) {
 		return a.last()
@@ -179,19 +179,19 @@ func (fi *Finder) alarmsWithin(own, peers time.Duration) *Standing {
 	defer a.mu.Unlock()
 	last := a.last()
 	if a.outdated.Swap(false) || time.Since(last.looked) >= own || time.Since(a.peers.asked) >= peers {
-		a.standing.Store(fi.evaluate(last, peers))
+		a.latest.Store(fi.evaluate(last, peers))
 	}
 	return a.last()
 }
 
 // failed returns the result of an evaluation that has panicked: the earlier alarms, and one that says so. A
 // bug in the alarms must not stop DHCP.
-func (fi *Finder) failed(last *Standing, cause any) *Standing {
+func (fi *Evaluator) failed(last *Evaluation, cause any) *Evaluation {
 	a := unknownKind.of("The alarms are out of date", &Alarm{
 		Subject: "alarms", Text: "their evaluation has failed", Details: "the evaluation of the alarms has failed",
 		Remedy: "report this bug, with the log of this node",
 	})
-	s := &Standing{Texts: map[string]string{}, alarms: raised{}, began: map[string]beginning{}}
+	s := &Evaluation{Texts: map[string]string{}, alarms: raised{}, began: map[string]beginning{}}
 	s.looked = time.Now()
 	s.Texts["alarms"], s.alarms["alarms"], s.began["alarms"] = a.GetText(), a, beginning{time: time.Now()}
 	maps.Copy(s.Texts, last.Texts)
@@ -204,7 +204,7 @@ func (fi *Finder) failed(last *Standing, cause any) *Standing {
 }
 
 // evaluate finds the active alarms. The caller holds alarms.mu.
-func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing) {
+func (fi *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Evaluation) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			s = fi.failed(last, cause)
@@ -217,7 +217,7 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 		fi.askPeers(&st)
 	}
 	outlook := fi.Outlook(&st, FreshForAlarms)
-	s = &Standing{alarms: fi.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
+	s = &Evaluation{alarms: fi.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
 	s.revision, s.bearable, s.confirmed = st.Revision, st.LossesBearable, outlook.Confirmed()
 	s.contested = outlook.weighContested(s.alarms)
 	fi.addStuck(s.alarms, outlook)
@@ -266,15 +266,17 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 }
 
 // askPeers fetches the reports of the other nodes. The caller holds alarms.mu.
-func (fi *Finder) askPeers(st *api.ClusterStatus) {
+func (fi *Evaluator) askPeers(st *membership.Status) {
 	fi.alarms.peers.ask(fi.AskNode, st)
 	fi.alarms.reports.Store(new(fi.alarms.peers.reports))
 }
 
 // continues reports whether a was active in s.
-func (s *Standing) continues(a *Alarm) bool { return s.alarms[a.GetSubject()].GetKind() == a.GetKind() }
+func (s *Evaluation) continues(a *Alarm) bool {
+	return s.alarms[a.GetSubject()].GetKind() == a.GetKind()
+}
 
-func (s *Standing) hasNewSince(last *Standing) bool {
+func (s *Evaluation) hasNewSince(last *Evaluation) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(s.alarms)), func(a *Alarm) bool {
 		return !last.continues(a)
 	})
@@ -282,7 +284,8 @@ func (s *Standing) hasNewSince(last *Standing) bool {
 
 // findBeginnings determines when each alarm began. The source of the alarm may know the age at the time now.
 // Otherwise the alarm began when the first node saw it.
-func (s *Standing) findBeginnings(last *Standing, peers *peerAlarms, st *api.ClusterStatus, now time.Time) {
+func (s *Evaluation) findBeginnings(last *Evaluation, peers *peerAlarms, st *membership.Status, now time.Time,
+) {
 	s.informed = last.informed || st.Leader != "" && st.Unapplied == 0
 	s.began = map[string]beginning{}
 	for subject, a := range s.alarms {

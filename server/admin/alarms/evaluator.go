@@ -32,8 +32,8 @@ type Exchanges struct {
 	Listener interface{ Contested() map[netip.Addr]string }
 }
 
-// Finder finds the problems of this node and its cluster. Each of its sources may be nil.
-type Finder struct {
+// Evaluator finds the problems of this node and its cluster. Each of its sources may be nil.
+type Evaluator struct {
 	api.Backend
 	Sources         Sources
 	Boot            BootServer
@@ -64,7 +64,7 @@ type Finder struct {
 }
 
 // Report returns the report of this node. It calls no other node.
-func (fi *Finder) Report() (r NodeReport) {
+func (fi *Evaluator) Report() (r NodeReport) {
 	defer func() {
 		if recover() != nil { // The evaluation has the same panic. It keeps the earlier alarms, and adds one.
 			last, own := fi.alarms.last(), raised{}

@@ -12,9 +12,9 @@ import (
 	"port67/storage/config"
 )
 
-// rivals returns the other DHCP servers that can take clients from the cluster. It omits the servers that
-// have gone, and the servers on links where the cluster assigns no addresses.
-func (fi *Finder) rivals() (out []ForeignServer) {
+// foreignServers returns the other DHCP servers that can take clients from the cluster. It omits the servers
+// that have gone, and the servers on links where the cluster assigns no addresses.
+func (fi *Evaluator) foreignServers() (out []ForeignServer) {
 	for _, f := range fi.Foreign() {
 		if seen := (server.ForeignServer{Last: f.Last}); f.Last.IsZero() || seen.Present(time.Now()) {
 			out = append(out, f)

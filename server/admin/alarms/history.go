@@ -14,8 +14,8 @@ import (
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
-	"port67/server/admin/api"
 	"port67/server/admin/localstore"
+	"port67/storage/membership"
 )
 
 const (
@@ -28,10 +28,10 @@ const (
 	// settleTime is the time that a node needs to find the other nodes, and the time that an election may take.
 	settleTime = 5 * time.Second
 
-	// Notes of lost contact that a node without a quorum has made end in aloneSuffix, because the node may only
-	// have been cut off.
-	alarmPrefix, aloneSuffix = "alarm ", " (alone)"
-	leaderPrefix, runningKey = "leader ", "running"
+	// Notes of lost contact that a node without a quorum has made end in noQuorumSuffix, because the node may
+	// only have been cut off.
+	alarmPrefix, noQuorumSuffix = "alarm ", " (alone)"
+	leaderPrefix, runningKey    = "leader ", "running"
 	// These suffixes keep the planned stops of a node apart from its failures, and the harmless periods of a
 	// pool or a link apart from its outages.
 	plannedSuffix, mildSuffix = " (planned)", " (not critical)"
@@ -86,7 +86,7 @@ func episodeStart(m *localstore.Store, a *Alarm, began, now time.Time) time.Time
 
 // isPlannedStop reports whether a is about a node that was drained before it stopped. A node drains itself
 // when it is told to stop. A witness is always drained, so the reason for its stop is unknown.
-func isPlannedStop(a *Alarm, st *api.ClusterStatus) bool {
+func isPlannedStop(a *Alarm, st *membership.Status) bool {
 	return kindOf(a) == nodeNotResponding && slices.ContainsFunc(NodesOf(*st), func(n *adminv1.Node) bool {
 		return n.GetName() == a.GetNode() && n.GetDrained() && !n.GetWitness()
 	})
@@ -94,7 +94,7 @@ func isPlannedStop(a *Alarm, st *api.ClusterStatus) bool {
 
 // write notes the alarms that have begun or ended with s. It renews the other notes if that is due, or if
 // all is true.
-func (d *diary) write(m *localstore.Store, s *Standing, st *api.ClusterStatus, all bool) {
+func (d *diary) write(m *localstore.Store, s *Evaluation, st *membership.Status, all bool) {
 	now := time.Now()
 	if d.open == nil {
 		d.open, d.started = map[alarmKey]*episode{}, now
@@ -137,7 +137,7 @@ func (d *diary) write(m *localstore.Store, s *Standing, st *api.ClusterStatus, a
 				e.key += plannedSuffix
 			}
 			if contact && st.LossesBearable < 0 {
-				e.key += aloneSuffix
+				e.key += noQuorumSuffix
 			}
 		}
 		if due {
@@ -147,7 +147,7 @@ func (d *diary) write(m *localstore.Store, s *Standing, st *api.ClusterStatus, a
 }
 
 // writeLeader notes the time for which this node leads with a quorum.
-func (d *diary) writeLeader(m *localstore.Store, st *api.ClusterStatus, renew bool) {
+func (d *diary) writeLeader(m *localstore.Store, st *membership.Status, renew bool) {
 	note := func() {
 		n := span(fmt.Sprint(leaderPrefix, d.term), d.leading, d.led, time.Second, 1)
 		n.SeenBy, n.Body = []string{memberName(st, st.Self)}, []byte(d.because)
@@ -208,7 +208,7 @@ func (e *episode) note(m *localstore.Store, self string) {
 }
 
 // Remember renews the notes of all lasting facts.
-func (fi *Finder) Remember() {
+func (fi *Evaluator) Remember() {
 	fi.alarms.mu.Lock()
 	defer fi.alarms.mu.Unlock()
 	st := fi.Cluster.Status()
@@ -216,13 +216,13 @@ func (fi *Finder) Remember() {
 }
 
 // History returns the entries that ended at since or later, with the latest beginning first.
-func (fi *Finder) History(ctx context.Context, since time.Time) (out []*adminv1.PastAlarm) {
+func (fi *Evaluator) History(ctx context.Context, since time.Time) (out []*adminv1.PastAlarm) {
 	active := fi.freshAlarms().alarms
 	fi.Remember()
 	fi.Memory.Exchange(ctx)
 	leaders := fi.Memory.List(leaderPrefix)
 	for _, n := range slices.Backward(fi.Memory.List(alarmPrefix)) {
-		if strings.HasSuffix(n.GetKey(), aloneSuffix) {
+		if strings.HasSuffix(n.GetKey(), noQuorumSuffix) {
 			if n = withoutCutOffs(n, leaders); n == nil {
 				continue
 			}

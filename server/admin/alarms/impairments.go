@@ -83,7 +83,7 @@ func Impairments(b api.Backend, e Exchanges) []Impairment {
 		})))
 	}
 	self := memberName(&st, st.Self)
-	if st.Unapplied > 0 && st.Leader == "" && st.ServedAlone == 0 {
+	if st.Unapplied > 0 && st.Leader == "" && st.ServedWithoutQuorum == 0 {
 		remedy := "start nodes until a majority runs"
 		if st.LossesBearable >= 0 || st.LeaderOfOthers != "" {
 			remedy = "wait for the election, or repair the calls or disks that are named here"
@@ -127,8 +127,8 @@ func Impairments(b api.Backend, e Exchanges) []Impairment {
 	return slices.Concat(out, failedDeliveries(b), staleSources(b), waitingAddresses(c, &st))
 }
 
-func apartFromLeader(st *api.ClusterStatus) bool {
-	return slices.ContainsFunc(st.Members, func(m api.MemberStatus) bool {
+func apartFromLeader(st *membership.Status) bool {
+	return slices.ContainsFunc(st.Members, func(m membership.Member) bool {
 		return m.Node.ID == st.Self && slices.Contains(m.Apart, st.Leader)
 	})
 }
@@ -207,7 +207,7 @@ func CountImpairments(list []Impairment) map[string]int {
 
 // unservedSubnets returns an impairment for each subnet whose link has addresses only of nodes that do not
 // serve. No node receives the messages of clients there, unless relay agents or interfaces are configured.
-func unservedSubnets(v storage.View, members []api.MemberStatus) []Impairment {
+func unservedSubnets(v storage.View, members []membership.Member) []Impairment {
 	subnets := v.Config().Subnets()
 	served := map[*config.Link]bool{}
 	absent := map[*config.Link][]string{}

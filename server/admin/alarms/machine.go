@@ -15,11 +15,11 @@ import (
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
-	"port67/server/admin/api"
 	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/disk/diskspace"
+	"port67/storage/membership"
 )
 
 const freeRemedy = "free some space, enlarge the disk, or set a smaller history.size in the node file"
@@ -32,7 +32,7 @@ const lostFolderRemedy = "do not stop the node. First write a passphrase into th
 	"aside, run port67d init --restore port67.backup --passphrase-file secret on one, and let the others join"
 
 // ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
-func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) raised {
+func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) raised {
 	alarms, self := raised{}, fi.SelfName()
 	if fi.ClosedPorts != nil {
 		for part, why := range fi.ClosedPorts.List() {
@@ -66,7 +66,7 @@ func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) rai
 }
 
 // addOutputs adds an alarm for each optional output that this node cannot write.
-func (fi *Finder) addOutputs(alarms raised, self string) {
+func (fi *Evaluator) addOutputs(alarms raised, self string) {
 	if fi.Outputs == nil {
 		return
 	}
@@ -83,11 +83,11 @@ func (fi *Finder) addOutputs(alarms raised, self string) {
 
 // addForeign adds the other DHCP servers whose replies this node has seen. addUnserved adds the servers that
 // only clients name.
-func (fi *Finder) addForeign(alarms raised, self string) {
+func (fi *Evaluator) addForeign(alarms raised, self string) {
 	if fi.Foreign == nil {
 		return
 	}
-	for _, f := range fi.rivals() {
+	for _, f := range fi.foreignServers() {
 		a := &Alarm{
 			Subject: "DHCP server " + f.Addr.String(), Node: self,
 			Text: "not part of this cluster, and not in known-servers",
@@ -107,14 +107,14 @@ func (fi *Finder) addForeign(alarms raised, self string) {
 }
 
 // addDisk adds the alarm about this node's disk and, on the leader, about new leases that it refuses.
-func (fi *Finder) addDisk(alarms raised, st *api.ClusterStatus, self string) {
+func (fi *Evaluator) addDisk(alarms raised, st *membership.Status, self string) {
 	d := st.Disk
 	if low := diskspace.Low(d.Free, d.Total); low || diskspace.Tight(d.Free, d.Total) {
 		kind, text := diskLow, "filling up: new clients get no address when most nodes run out of space"
 		if low {
 			kind, text = diskFull, "nearly full: new clients get no address when most nodes run out of space"
 		}
-		stopped := func(m api.MemberStatus) bool { return m.Node.ID == st.Self && m.DiskLow }
+		stopped := func(m membership.Member) bool { return m.Node.ID == st.Self && m.DiskLow }
 		if slices.ContainsFunc(st.Members, stopped) {
 			text = "too full for new leases: new clients get an address only while most nodes have space"
 		}
@@ -135,7 +135,7 @@ func (fi *Finder) addDisk(alarms raised, st *api.ClusterStatus, self string) {
 }
 
 // addLostFolder adds the alarm about a data folder that was emptied or moved while this node was running.
-func addLostFolder(alarms raised, st *api.ClusterStatus, self string) {
+func addLostFolder(alarms raised, st *membership.Status, self string) {
 	if st.LostFolder == "" {
 		return
 	}
@@ -149,7 +149,7 @@ func addLostFolder(alarms raised, st *api.ClusterStatus, self string) {
 }
 
 // addInterfaces adds the alarms about the interfaces of this node, which x describes.
-func (fi *Finder) addInterfaces(alarms raised, st *api.ClusterStatus, x *adminv1.ExamineNodeResponse) {
+func (fi *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *adminv1.ExamineNodeResponse) {
 	self := x.GetNodeName()
 	var working []*adminv1.ServedInterface
 	for _, i := range x.GetInterfaces() {
@@ -182,7 +182,7 @@ func (fi *Finder) addInterfaces(alarms raised, st *api.ClusterStatus, x *adminv1
 }
 
 // addCertificates adds the alarms about the certificates of this node, which x describes.
-func (fi *Finder) addCertificates(alarms raised, x *adminv1.ExamineNodeResponse) {
+func (fi *Evaluator) addCertificates(alarms raised, x *adminv1.ExamineNodeResponse) {
 	self := x.GetNodeName()
 	if faults := checks.SiteCertificate(x, time.Now()); len(faults) > 0 {
 		alarms.add(siteCertificate.of(self, alarmAbout("site certificate of "+self, self, faults)))
@@ -210,7 +210,7 @@ func alarmAbout(subject, node string, faults []checks.Fault) *Alarm {
 }
 
 // subnetsOf returns the subnets that may be on the interfaces, and the first IPv6 subnet with pools.
-func (fi *Finder) subnetsOf(interfaces []*adminv1.ServedInterface) (out []*checks.Subnet) {
+func (fi *Evaluator) subnetsOf(interfaces []*adminv1.ServedInterface) (out []*checks.Subnet) {
 	var own []netip.Addr
 	for _, i := range interfaces {
 		for _, p := range checks.Prefixes(i) {
@@ -237,7 +237,7 @@ func (fi *Finder) subnetsOf(interfaces []*adminv1.ServedInterface) (out []*check
 }
 
 // addDesertedInterfaces adds an alarm for each interface that none of the running nodes serves.
-func addDesertedInterfaces(alarms raised, st *api.ClusterStatus) {
+func addDesertedInterfaces(alarms raised, st *membership.Status) {
 	var running int
 	for i := range st.Members {
 		if m := &st.Members[i]; m.Alive && !m.Node.Removed && !m.Node.Witness {
@@ -259,7 +259,7 @@ func addDesertedInterfaces(alarms raised, st *api.ClusterStatus) {
 }
 
 // siteCertificate returns the value of NodeReport.Site for this node.
-func (fi *Finder) siteCertificate() *string {
+func (fi *Evaluator) siteCertificate() *string {
 	if fi.Site == nil {
 		return nil
 	}

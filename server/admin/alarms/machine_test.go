@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"port67/server/admin/api"
 	"port67/server/admin/localstore"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // The kind of the alarm follows the percentage. Its text says that leases stop only if the node reports so.
@@ -20,11 +20,11 @@ func TestAddDisk(t *testing.T) {
 		{9 << 30, false, "disk_full", "nearly full"},
 		{100 << 20, true, "disk_full", "too full for new leases"},
 	} {
-		st := &api.ClusterStatus{Self: "a", Members: []api.MemberStatus{
+		st := &membership.Status{Self: "a", Members: []membership.Member{
 			{Node: storage.Node{ID: "a"}, DiskLow: c.stopped}, {Node: storage.Node{ID: "b"}, DiskLow: true},
 		}}
 		st.Disk.Free, st.Disk.Total = c.free, 100<<30
-		alarms, fi := raised{}, &Finder{Memory: &localstore.Store{}}
+		alarms, fi := raised{}, &Evaluator{Memory: &localstore.Store{}}
 		fi.addDisk(alarms, st, "n1")
 		if a := alarms["disk space of n1"]; a.GetKind() != c.kind || !strings.HasPrefix(a.GetText(), c.text) {
 			t.Errorf("%d MiB free: got %v, want %s: %s", c.free>>20, a, c.kind, c.text)

@@ -56,7 +56,7 @@ func (m *misplacement) hasAsked() bool {
 
 // misplaced returns the reserved devices that have asked, and have other addresses. A large site finds a new
 // one later, but sees its end at once.
-func (fi *Finder) misplaced(conf *config.Compiled) (found []misplacement) {
+func (fi *Evaluator) misplaced(conf *config.Compiled) (found []misplacement) {
 	cache := &fi.misplacedLast
 	began := time.Now()
 	searches := !began.Before(cache.next)
@@ -91,7 +91,7 @@ func (fi *Finder) misplaced(conf *config.Compiled) (found []misplacement) {
 
 // withOtherClaims returns the addresses of the running leases for whose holders other addresses are reserved,
 // and the number of leases that it has read.
-func (fi *Finder) withOtherClaims(conf *config.Compiled) (addresses []netip.Addr, read int) {
+func (fi *Evaluator) withOtherClaims(conf *config.Compiled) (addresses []netip.Addr, read int) {
 	var now lease.Instant
 	var records bool
 	fi.Cluster.Read(func(v storage.View) {
@@ -117,7 +117,7 @@ func (fi *Finder) withOtherClaims(conf *config.Compiled) (addresses []netip.Addr
 
 // misplacedAt returns the misplaced holders of addresses. It reads a few at a time, so that the log does not
 // wait.
-func (fi *Finder) misplacedAt(addresses []netip.Addr) (found []misplacement) {
+func (fi *Evaluator) misplacedAt(addresses []netip.Addr) (found []misplacement) {
 	for some := range slices.Chunk(addresses, api.CountedAtOnce) {
 		found = slices.Grow(found, len(some))
 		fi.Cluster.Read(func(v storage.View) {
@@ -142,7 +142,7 @@ func (fi *Finder) misplacedAt(addresses []netip.Addr) (found []misplacement) {
 }
 
 // renewers returns those devices of list whose leases a node has renewed since the change, without a commit.
-func (fi *Finder) renewers(list []misplacement) []misplacement {
+func (fi *Evaluator) renewers(list []misplacement) []misplacement {
 	if len(list) == 0 {
 		return nil
 	}
@@ -167,7 +167,7 @@ func (fi *Finder) renewers(list []misplacement) []misplacement {
 // addMisplaced adds an alarm for each subnet in which reserved devices have got other addresses. A declined
 // address has its own alarm. The field subnet stays empty, because the pages of all devices there would show
 // the alarm.
-func (fi *Finder) addMisplaced(alarms raised) {
+func (fi *Evaluator) addMisplaced(alarms raised) {
 	var conf *config.Compiled
 	fi.Cluster.Read(func(v storage.View) { conf = v.Config() })
 	if conf == nil {
@@ -180,7 +180,7 @@ func (fi *Finder) addMisplaced(alarms raised) {
 	})
 	bySubnet := map[*config.CompiledSubnet][]misplacement{}
 	for _, m := range slices.CompactFunc(all, func(a, b misplacement) bool { return a.Reserved == b.Reserved }) {
-		if sub, ok := conf.SubnetOf(m.Reserved); ok && m.Cause != api.Declined {
+		if sub, ok := conf.SubnetOf(m.Reserved); ok && m.Cause != blocked.Declined {
 			bySubnet[sub.Home()] = append(bySubnet[sub.Home()], m)
 		}
 	}
@@ -197,19 +197,19 @@ func (fi *Finder) addMisplaced(alarms raised) {
 	}
 }
 
-func (m *misplacement) has() string   { return lease.UnitWords(m.Asker.Addr, m.Asker.Bits) }
-func (m *misplacement) wants() string { return lease.UnitWords(m.Reserved, m.Bits) }
+func (m *misplacement) has() string   { return lease.FormatUnit(m.Asker.Addr, m.Asker.Bits) }
+func (m *misplacement) wants() string { return lease.FormatUnit(m.Reserved, m.Bits) }
 
 // OverruledAdvice names the reservation that takes precedence over that of the device of m, and the remedy.
 func OverruledAdvice(conf *config.Compiled, m *blocked.Misplacement) string {
 	return fmt.Sprintf("the reservation for %s takes precedence over the reservation of %s: delete one of "+
 		"them, or put hardware and client-id first in reservation-identifiers. Then restart the device",
-		m.Overruling.KnownBy(new(conf.Holder(&m.Asker))), lease.UnitWords(m.Reserved, m.Bits))
+		m.Overruling.KnownBy(new(conf.Holder(&m.Asker))), lease.FormatUnit(m.Reserved, m.Bits))
 }
 
 // whyMisplaced returns the cause of m and its remedy. The remedy also names the cause, because lists of
 // alarms show it without the details.
-func (fi *Finder) whyMisplaced(conf *config.Compiled, m *misplacement) (reason, remedy string) {
+func (fi *Evaluator) whyMisplaced(conf *config.Compiled, m *misplacement) (reason, remedy string) {
 	if m.Overruling != nil {
 		return "the reservation of " + m.wants() + " does not apply", OverruledAdvice(conf, &m.Misplacement)
 	}

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/server/admin/localstore"
+	"port67/storage/membership"
 )
 
 // Mute keeps a known problem out of the verdict for a limited time.
@@ -23,7 +23,7 @@ const MuteMax = localstore.Keep
 const mutePrefix = "mute "
 
 // NewMute returns a mute for a, without its time, reason and author.
-func (fi *Finder) NewMute(a *Alarm) *Mute {
+func (fi *Evaluator) NewMute(a *Alarm) *Mute {
 	m := &Mute{
 		Subject: a.GetSubject(), Kind: a.GetKind(), Severity: a.GetSeverity(), DeviceCount: a.GetDeviceCount(),
 	}
@@ -40,17 +40,17 @@ func (fi *Finder) NewMute(a *Alarm) *Mute {
 }
 
 // inForce reports whether m has time left, and whether its node, if it has one, is still a member.
-func (fi *Finder) inForce(m *Mute) bool {
+func (fi *Evaluator) inForce(m *Mute) bool {
 	if !m.GetEndTime().AsTime().After(time.Now()) {
 		return false
 	}
-	isMuted := func(n api.MemberStatus) bool { return string(n.Node.ID) == m.GetNodeId() && !n.Node.Removed }
+	isMuted := func(n membership.Member) bool { return string(n.Node.ID) == m.GetNodeId() && !n.Node.Removed }
 	return m.GetNodeId() == "" || slices.ContainsFunc(fi.Cluster.Status().Members, isMuted)
 }
 
 // muteNote returns the note that replaces the earlier mutes of the same alarm, even if this node's clock is
 // behind that of the node that made them.
-func (fi *Finder) muteNote(m *Mute) *localstore.Note {
+func (fi *Evaluator) muteNote(m *Mute) *localstore.Note {
 	now := time.Now().UnixMilli()
 	n := &localstore.Note{
 		Key: mutePrefix + m.GetKind() + " " + m.GetSubject(), Start: now, End: now, Weight: localstore.Heavy,
@@ -61,14 +61,14 @@ func (fi *Finder) muteNote(m *Mute) *localstore.Note {
 }
 
 // SetMute stores a mute on all running nodes. A mute whose time is over ends the earlier mute.
-func (fi *Finder) SetMute(ctx context.Context, m *Mute) error {
+func (fi *Evaluator) SetMute(ctx context.Context, m *Mute) error {
 	err := fi.Memory.Spread(ctx, fi.muteNote(m))
 	fi.Reconsider()
 	return err
 }
 
 // Reconsider makes the next call evaluate the alarms again.
-func (fi *Finder) Reconsider() { fi.alarms.outdated.Store(true) }
+func (fi *Evaluator) Reconsider() { fi.alarms.outdated.Store(true) }
 
 // covered returns the active alarm to which m applies, or nil. A pool that is full by design is nearly full
 // whenever a lease has ended. The alarm about stuck devices changes with their number and their relay agents.
@@ -101,7 +101,7 @@ func linkIn(subject string) string {
 
 // applyMutes marks the muted alarms, and their consequences unless these are more severe. It ends the mutes
 // whose alarms have become more severe, and returns the others.
-func (fi *Finder) applyMutes(alarms raised) (mutes []*Mute) {
+func (fi *Evaluator) applyMutes(alarms raised) (mutes []*Mute) {
 	for _, n := range fi.Memory.List(mutePrefix) {
 		m := new(Mute)
 		if proto.Unmarshal(n.GetBody(), m) != nil || !fi.inForce(m) {

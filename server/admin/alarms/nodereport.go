@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/server/diag/waiting"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 const (
@@ -42,7 +42,7 @@ type NodeReport struct {
 type AskNode func(context.Context, storage.NodeID) (NodeReport, error)
 
 // All asks the other running members at the same time. The report of a member that gives no answer is nil.
-func (ask AskNode) All(ctx context.Context, st *api.ClusterStatus) map[storage.NodeID]*NodeReport {
+func (ask AskNode) All(ctx context.Context, st *membership.Status) map[storage.NodeID]*NodeReport {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	reports := map[storage.NodeID]*NodeReport{}
@@ -76,7 +76,7 @@ func UnservedClientsIn(reports map[storage.NodeID]*NodeReport) (out []*adminv1.U
 }
 
 // addAlarms adds the alarms that only this node can raise, and the ages of the alarms in standing.
-func (r *NodeReport) addAlarms(own raised, standing *Standing) {
+func (r *NodeReport) addAlarms(own raised, standing *Evaluation) {
 	r.Alarms = map[string]string{}
 	for subject, a := range own {
 		if standing.continues(a) {
@@ -106,7 +106,7 @@ type peerAlarms struct {
 
 // ask asks the other nodes. A running node that gives no answer keeps its alarms, because they would
 // otherwise end and begin again. Nodes send ages instead of times, so their clocks need not agree.
-func (p *peerAlarms) ask(ask AskNode, st *api.ClusterStatus) {
+func (p *peerAlarms) ask(ask AskNode, st *membership.Status) {
 	reports, names := ask.All(context.Background(), st), map[storage.NodeID]string{}
 	began := map[alarmKey]beginning{}
 	for id, r := range reports {

@@ -10,13 +10,13 @@ import (
 
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/server/diag/checks"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // NodesOf returns the members that were not removed, sorted by name.
-func NodesOf(st api.ClusterStatus) []*adminv1.Node {
+func NodesOf(st membership.Status) []*adminv1.Node {
 	var nodes []*adminv1.Node
 	for i := range st.Members {
 		if st.Members[i].Node.Removed {
@@ -24,7 +24,7 @@ func NodesOf(st api.ClusterStatus) []*adminv1.Node {
 		}
 		n := nodeOf(&st.Members[i], st.Self)
 		if n.GetSelf() && checks.Sound(n) && st.LossesBearable < 0 && st.Unapplied > 0 {
-			if n.Trouble = "serves no client until there is a quorum"; st.ServedAlone > 0 {
+			if n.Trouble = "serves no client until there is a quorum"; st.ServedWithoutQuorum > 0 {
 				n.Trouble = "serves only reserved devices until there is a quorum"
 			}
 			n.TroubleKind = adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM
@@ -38,7 +38,7 @@ func NodesOf(st api.ClusterStatus) []*adminv1.Node {
 }
 
 // nodeOf converts a member for the API.
-func nodeOf(m *api.MemberStatus, self storage.NodeID) *adminv1.Node {
+func nodeOf(m *membership.Member, self storage.NodeID) *adminv1.Node {
 	n := &adminv1.Node{
 		Id: string(m.Node.ID), Name: m.Node.Name, Role: roleOf(m),
 		Alive: m.Alive, Drained: m.Node.Drained, LastSeen: durationpb.New(m.LastSeen),
@@ -58,7 +58,7 @@ func nodeOf(m *api.MemberStatus, self storage.NodeID) *adminv1.Node {
 }
 
 // roleOf returns a member's Raft role.
-func roleOf(m *api.MemberStatus) adminv1.NodeRole {
+func roleOf(m *membership.Member) adminv1.NodeRole {
 	switch {
 	case m.Leader:
 		return adminv1.NodeRole_NODE_ROLE_LEADER

@@ -9,19 +9,20 @@ import (
 	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/membership"
 )
 
-// aloneWords says what a node serves without a quorum.
-func aloneWords(st *api.ClusterStatus) string {
-	devices := fmt.Sprint(st.ServedAlone, " reserved devices")
-	if st.ServedAlone == 1 {
+// describeNoQuorum says what a node serves without a quorum.
+func describeNoQuorum(st *membership.Status) string {
+	devices := fmt.Sprint(st.ServedWithoutQuorum, " reserved devices")
+	if st.ServedWithoutQuorum == 1 {
 		devices = "1 reserved device"
 	}
 	return memberName(st, st.Self) + " serves " + devices + " alone; other new clients get no address"
 }
 
-// subnetsAlone returns the names of the subnets whose reserved devices are served without a quorum.
-func subnetsAlone(c *config.Compiled) (names []string) {
+// noQuorumSubnets returns the names of the subnets whose reserved devices are served without a quorum.
+func noQuorumSubnets(c *config.Compiled) (names []string) {
 	for _, s := range c.Subnets() {
 		if s.WithoutQuorum.Reservations {
 			names = append(names, subnetName(s))
@@ -32,7 +33,7 @@ func subnetsAlone(c *config.Compiled) (names []string) {
 
 // waitingAddresses reports the addresses that wait for a node that is away (safety.md §3, rule 7). A node
 // without a leader cannot tell whether they still wait.
-func waitingAddresses(c api.Cluster, st *api.ClusterStatus) []Impairment {
+func waitingAddresses(c api.Cluster, st *membership.Status) []Impairment {
 	var waiting []netip.Addr
 	c.Read(func(v storage.View) {
 		for _, w := range v.Waits().All() {

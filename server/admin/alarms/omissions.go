@@ -14,7 +14,7 @@ const OmissionRemedy = "shorten the option, restrict other options to the classe
 	"or let the client allow larger replies (option 57)"
 
 // OmittedOptions describes the options that did not fit into replies of this node, one entry per option.
-func (fi *Finder) OmittedOptions() (out []*adminv1.Impairment) {
+func (fi *Evaluator) OmittedOptions() (out []*adminv1.Impairment) {
 	if fi.Omissions == nil {
 		return nil
 	}

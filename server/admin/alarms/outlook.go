@@ -9,7 +9,6 @@ import (
 
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/coverage"
 	"port67/server/diag/waiting"
@@ -41,8 +40,8 @@ const (
 // Sources reports the origins of the broadcasts that each member receives.
 // coverage.Collector documents the methods.
 type Sources interface {
-	Reports(st *api.ClusterStatus, maxAge time.Duration) map[storage.NodeID]*coverage.Report
-	Forget(st *api.ClusterStatus, relay netip.Addr)
+	Reports(st *membership.Status, maxAge time.Duration) map[storage.NodeID]*coverage.Report
+	Forget(st *membership.Status, relay netip.Addr)
 }
 
 // Outlook holds the clients that are served now, and forecasts the effect of failures on them.
@@ -52,7 +51,7 @@ type Outlook struct {
 	now      []redundancy.Set // the result of Serving without a failure
 	Segments []*coverage.Segment
 	Unjudged []string
-	alone    []string // the subnets whose reserved devices are served without a quorum
+	noQuorum []string // the subnets whose reserved devices are served without a quorum
 	victims  map[waiting.Cause]waiting.Group
 	links    []*config.Link
 	// speakers holds for each link the segment under which its stuck devices are reported.
@@ -61,7 +60,7 @@ type Outlook struct {
 }
 
 // Outlook returns the outlook in this node's view.
-func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook {
+func (fi *Evaluator) Outlook(st *membership.Status, maxAge time.Duration) *Outlook {
 	o := &Outlook{Site: redundancy.SiteOf(st.Members), victims: fi.victimsByCause()}
 	o.Quorate, o.now = st.LossesBearable >= 0 && o.HasQuorum(0), o.Serving(0)
 	var c *config.Compiled
@@ -69,7 +68,7 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 	if c == nil || fi.Sources == nil {
 		return o
 	}
-	o.Segments, o.alone = coverage.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), subnetsAlone(c)
+	o.Segments, o.noQuorum = coverage.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), noQuorumSubnets(c)
 	o.links = c.Links
 	o.speakers = map[*config.Link]*coverage.Segment{}
 	o.barren = func(l *config.Link) (is bool) {
@@ -146,8 +145,8 @@ func (o *Outlook) Loss(lost redundancy.Set) (l *adminv1.Loss, harmless bool) {
 	}
 	l.Subnets, l.UnprovenSubnets = sortedOnce(l.Subnets), sortedOnce(l.UnprovenSubnets)
 	switch full := o.Names(o.FullDisks(lost)); {
-	case l.GetQuorumLost() && o.Answering&^lost != 0 && len(o.alone) > 0:
-		l.Text = "no new leases, except for the reserved devices in " + some(o.alone)
+	case l.GetQuorumLost() && o.Answering&^lost != 0 && len(o.noQuorum) > 0:
+		l.Text = "no new leases, except for the reserved devices in " + some(o.noQuorum)
 	case l.GetQuorumLost() || o.Answering&^lost == 0:
 		l.QuorumLost, l.Text = true, "no new leases anywhere"
 	case len(full) > 0:
@@ -246,7 +245,7 @@ func segmentAlarm(g *coverage.Segment) *Alarm {
 	subnets := some(SubnetsOn(g.Link))
 	a := &Alarm{Subject: "link " + subnets, Subnet: g.Link.Subnets[0].Home().Prefix.String()}
 	if len(g.Relays) > 0 {
-		a.Subject = "relay agent " + some(RelayWords(g)) + " for " + subnets
+		a.Subject = "relay agent " + some(FormatRelays(g)) + " for " + subnets
 	}
 	return a
 }
@@ -386,5 +385,5 @@ func (o *Outlook) remedyFor(g *coverage.Segment, deaf redundancy.Set) string {
 	return strings.Join(steps, "; ")
 }
 
-// RelayWords returns the addresses of the segment's relays as text.
-func RelayWords(g *coverage.Segment) []string { return humanize.Each(g.Relays, netip.Addr.String) }
+// FormatRelays returns the addresses of the segment's relays as text.
+func FormatRelays(g *coverage.Segment) []string { return humanize.Each(g.Relays, netip.Addr.String) }

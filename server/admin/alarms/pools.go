@@ -21,7 +21,7 @@ const (
 )
 
 // eachLink calls f for all links. It locks the state for one batch of links at a time.
-func (fi *Finder) eachLink(f func(storage.View, *config.Link, config.Moment)) {
+func (fi *Evaluator) eachLink(f func(storage.View, *config.Link, config.Moment)) {
 	var links []*config.Link
 	fi.Cluster.Read(func(v storage.View) {
 		if v.Config() != nil {
@@ -39,7 +39,7 @@ func (fi *Finder) eachLink(f func(storage.View, *config.Link, config.Moment)) {
 }
 
 // shortages returns the shortages on all links.
-func (fi *Finder) shortages() (out []*shortage.Shortage) {
+func (fi *Evaluator) shortages() (out []*shortage.Shortage) {
 	fi.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
 		found := shortage.OnLink(v, link, now)
 		for i := range found {
@@ -52,14 +52,15 @@ func (fi *Finder) shortages() (out []*shortage.Shortage) {
 // isFullByDesign reports whether each pool of s may be full without a warning.
 func isFullByDesign(s *shortage.Shortage) bool {
 	return !slices.ContainsFunc(s.OpenPools(), func(p *config.CompiledPool) bool {
-		facts := config.SingleDevicePool{Range: p.Range, Length: p.Length, Size: p.Size(), Quarantined: s.Declined > 0}
+		facts := config.SingleDevicePool{Range: p.Range, Length: p.Length, Size: p.Size(),
+			Quarantined: s.Declined > 0}
 		return !facts.MayBeFull()
 	})
 }
 
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open
 // to them. standing holds the earlier alarms.
-func (fi *Finder) addLowPools(alarms, standing raised) {
+func (fi *Evaluator) addLowPools(alarms, standing raised) {
 	fi.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
 		for _, sub := range link.Subnets {
 			for _, p := range sub.Pools {

@@ -5,15 +5,15 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // quorumMargin says in words how many more voters can fail.
-func quorumMargin(st api.ClusterStatus) string {
+func quorumMargin(st membership.Status) string {
 	switch n := st.LossesBearable; {
-	case st.ServedAlone > 0:
-		return "no quorum: " + aloneWords(&st)
+	case st.ServedWithoutQuorum > 0:
+		return "no quorum: " + describeNoQuorum(&st)
 	case n < 0 && st.Unapplied == 0 && st.AppliedIndex == 0:
 		return "unknown: this new node has received no data yet; try again in a few seconds, or on another node"
 	case n < 0 && st.Unapplied > 0:
@@ -27,7 +27,7 @@ func quorumMargin(st api.ClusterStatus) string {
 	case st.Leader == "":
 		return "no leader is known here yet: this node has just started, or the nodes are electing one"
 	case n == 0:
-		return "can lose no more nodes" + learnerWords(st)
+		return "can lose no more nodes" + describeLearners(st)
 	case n == 1:
 		return "can lose 1 more node"
 	default:
@@ -36,7 +36,7 @@ func quorumMargin(st api.ClusterStatus) string {
 }
 
 // memberName returns the name of a member, or its ID if the name is not known.
-func memberName(st *api.ClusterStatus, id storage.NodeID) string {
+func memberName(st *membership.Status, id storage.NodeID) string {
 	for i := range st.Members {
 		if n := &st.Members[i].Node; n.ID == id && n.Name != "" {
 			return n.Name
@@ -45,8 +45,8 @@ func memberName(st *api.ClusterStatus, id storage.NodeID) string {
 	return string(id)
 }
 
-// learnerWords names the members without a vote, or returns "" if there are none.
-func learnerWords(st api.ClusterStatus) string {
+// describeLearners names the members without a vote, or returns "" if there are none.
+func describeLearners(st membership.Status) string {
 	var names []string
 	for _, n := range NodesOf(st) {
 		if n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER {

@@ -32,7 +32,7 @@ type recordCache struct {
 }
 
 // recordFaults searches the records, if they or the configuration have changed.
-func (fi *Finder) recordFaults() recordFaults {
+func (fi *Evaluator) recordFaults() recordFaults {
 	cache := &fi.records
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
@@ -100,7 +100,7 @@ func numbered(book *reservation.Book, numbers []uint64) iter.Seq[reservation.Rec
 }
 
 // addRecordFaults adds the alarms about stored records.
-func (fi *Finder) addRecordFaults(alarms raised) {
+func (fi *Evaluator) addRecordFaults(alarms raised) {
 	faults := fi.recordFaults()
 	if faults.homeless.Count > 0 {
 		alarms.add(reservationsHomeless.of("", &Alarm{
@@ -116,7 +116,7 @@ func (fi *Finder) addRecordFaults(alarms raised) {
 }
 
 // RefusedValues describes the first reservations with a value that a boot script refuses.
-func (fi *Finder) RefusedValues() (out []*adminv1.Impairment) {
+func (fi *Evaluator) RefusedValues() (out []*adminv1.Impairment) {
 	for _, e := range fi.recordFaults().scripts.Examples {
 		out = append(out, &adminv1.Impairment{
 			Kind: impairedBoot, Subject: e.Device, Text: "cannot get " + e.Why,

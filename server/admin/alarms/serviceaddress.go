@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/admin/api"
 	"port67/storage/config"
+	"port67/storage/membership"
 )
 
 // ImpairedAddress is the kind of Impairment for a service address that the cluster cannot move.
@@ -13,7 +13,7 @@ const ImpairedAddress = "address"
 
 // contestedAddresses returns an impairment for each service address that is a permanent address of a member,
 // or for which another host has answered this node.
-func contestedAddresses(subnets []*config.CompiledSubnet, members []api.MemberStatus,
+func contestedAddresses(subnets []*config.CompiledSubnet, members []membership.Member,
 	answered map[netip.Addr]string,
 ) (out []Impairment) {
 	for _, s := range subnets {
@@ -22,7 +22,7 @@ func contestedAddresses(subnets []*config.CompiledSubnet, members []api.MemberSt
 			continue
 		}
 		var text, host string
-		if i := slices.IndexFunc(members, func(m api.MemberStatus) bool {
+		if i := slices.IndexFunc(members, func(m membership.Member) bool {
 			return m.Alive && !m.Node.Removed && slices.Contains(m.Node.Addresses, a)
 		}); i >= 0 {
 			text = "other software, such as keepalived, has put this service address on node " +

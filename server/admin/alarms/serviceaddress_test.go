@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/membership"
 )
 
 // A service address is reported if a member has it permanently, or if another host answers for it.
 func TestContestedAddresses(t *testing.T) {
 	a := netip.MustParseAddr("10.67.0.67")
 	subnets := []*config.CompiledSubnet{{Subnet: &config.Subnet{}}, {Subnet: &config.Subnet{ServiceAddress: a}}}
-	members := []api.MemberStatus{
+	members := []membership.Member{
 		{Node: storage.Node{Name: "n1"}, Alive: true}, {Node: storage.Node{Name: "n2"}, Alive: true},
 	}
 	if got := contestedAddresses(subnets, members, nil); got != nil {

@@ -35,7 +35,7 @@ type SharedAddress struct {
 }
 
 // seen returns the evidence of clones that this node and the nodes in reports have outside the log.
-func (fi *Finder) seen(reports map[storage.NodeID]*NodeReport) (all []storage.SharedAddress) {
+func (fi *Evaluator) seen(reports map[storage.NodeID]*NodeReport) (all []storage.SharedAddress) {
 	if fi.SeenShared != nil {
 		all = fi.SeenShared()
 	}
@@ -49,7 +49,7 @@ func (fi *Finder) seen(reports map[storage.NodeID]*NodeReport) (all []storage.Sh
 
 // SharedAddresses returns the addresses that several machines use now, in ascending order. reports are those
 // of the other nodes, and may be nil.
-func (fi *Finder) SharedAddresses(reports map[storage.NodeID]*NodeReport) (out []SharedAddress) {
+func (fi *Evaluator) SharedAddresses(reports map[storage.NodeID]*NodeReport) (out []SharedAddress) {
 	var now lease.Instant
 	fi.Cluster.Read(func(v storage.View) { now = v.Clock() })
 	now, seen := fi.EstimateClock(now), fi.seen(reports)
@@ -59,7 +59,7 @@ func (fi *Finder) SharedAddresses(reports map[storage.NodeID]*NodeReport) (out [
 			s := &list[i]
 			l, _ := v.Lease(s.Addr)
 			sub, _ := v.Config().SubnetOf(s.Addr)
-			out = append(out, SharedAddress{*s, lease.UnitWords(l.Addr, l.Bits), sub.Prefix, sharedRemedy(s, sub)})
+			out = append(out, SharedAddress{*s, lease.FormatUnit(l.Addr, l.Bits), sub.Prefix, sharedRemedy(s, sub)})
 		}
 	})
 	return out

@@ -33,7 +33,7 @@ func (o *Outlook) stuckOn(g *coverage.Segment) *Alarm {
 
 // addStuck adds the alarms about stuck devices that are no impairment of a segment: they are too few on their
 // link, or their link has no segment, because it has only BOOTP clients.
-func (fi *Finder) addStuck(alarms raised, o *Outlook) {
+func (fi *Evaluator) addStuck(alarms raised, o *Outlook) {
 	notices := 0
 	for _, link := range o.links {
 		g := o.speakers[link]
@@ -56,7 +56,7 @@ func (fi *Finder) addStuck(alarms raised, o *Outlook) {
 	}
 }
 
-func (fi *Finder) boundAddresses() (all uint64) {
+func (fi *Evaluator) boundAddresses() (all uint64) {
 	fi.Cluster.Read(func(v storage.View) {
 		four, six := BoundAddresses(v)
 		all = four + six

@@ -39,7 +39,7 @@ type unservedReport struct {
 }
 
 // UnservedReports describes the result of list, which may be nil.
-func (fi *Finder) UnservedReports() (out []unservedReport) {
+func (fi *Evaluator) UnservedReports() (out []unservedReport) {
 	c, list := fi.Cluster, fi.UnservedClients
 	if list == nil {
 		return nil
@@ -78,7 +78,7 @@ func (r *unservedReport) describe(v storage.View) {
 	case outcome.NoOpenPool:
 		r.describeClosedPools(v)
 	case outcome.OverLimit:
-		r.reason = LimitWords(v.Config(), u.Confirming.Classes, u.Prefixes)
+		r.reason = DescribeLimit(v.Config(), u.Confirming.Classes, u.Prefixes)
 		r.remedy = u.Outcome.Advice()
 		if u.Prefixes {
 			r.remedy += " A router that has an address gets its prefix only at its next renewal, " +
@@ -122,9 +122,9 @@ func (r *unservedReport) describe(v storage.View) {
 	}
 }
 
-// LimitWords says that a limit refuses an address or a prefix, and names the limits that are configured for a
-// client in the classes.
-func LimitWords(c *config.Compiled, classes []string, prefix bool) string {
+// DescribeLimit says that a limit refuses an address or a prefix, and names the limits that are configured
+// for a client in the classes.
+func DescribeLimit(c *config.Compiled, classes []string, prefix bool) string {
 	text := "it gets no address, because a limit is reached"
 	if prefix {
 		text = "it gets no prefix, because a limit on addresses and prefixes together is reached"
@@ -254,7 +254,7 @@ func UnservedClientsOf(list []unservedReport) (out []*adminv1.UnservedClients) {
 	for i := range list {
 		r := &list[i]
 		age := max(time.Since(r.Last.Time), 0)
-		when := api.AgeWords(age) + " ago"
+		when := api.FormatAge(age) + " ago"
 		reason, remedy := r.about(&r.Last)
 		u := &adminv1.UnservedClients{
 			Outcome: r.Outcome.String(), Link: r.Link, Client: r.Last.Client, Age: durationpb.New(age),
@@ -331,7 +331,7 @@ func recoveryAlarm(devices int) *Alarm {
 
 // addUnserved adds the alarms about clients that get no address. An alarm about full pools has the same
 // subject as the alarm that every node derives from the state, and replaces that alarm.
-func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
+func (fi *Evaluator) addUnserved(alarms raised, reports []unservedReport) {
 	shortages, described, closedOut := sync.OnceValue(fi.shortages), UnservedClientsOf(reports), 0
 	for i := range reports {
 		r, at := &reports[i], -1

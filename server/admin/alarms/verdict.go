@@ -9,6 +9,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/diag/delivery"
+	"port67/storage/membership"
 )
 
 // verdictOf returns the highest severity of the alarms that are not muted, and its meaning.
@@ -41,13 +42,13 @@ func confirmation(at time.Time) string {
 	case at.IsZero():
 		return "no new client has got an address yet"
 	case age > delivery.Memory*time.Millisecond:
-		return "no new client is known to have got an address for " + api.AgeWords(age)
+		return "no new client is known to have got an address for " + api.FormatAge(age)
 	}
-	return "a new client got an address " + api.AgeWords(age) + " ago"
+	return "a new client got an address " + api.FormatAge(age) + " ago"
 }
 
 // MarginWith completes the description of the quorum with the failures that clients would notice.
-func MarginWith(st *api.ClusterStatus, losses []*adminv1.Loss) string {
+func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
 	margin := quorumMargin(*st)
 	if st.LossesBearable < 1 || st.Leader == "" {
 		return margin

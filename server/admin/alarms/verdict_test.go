@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
+	"port67/storage/membership"
 )
 
 // A lost data folder is critical, but the verdict must not claim that devices get no address.
@@ -26,7 +26,7 @@ func TestMarginWith(t *testing.T) {
 		"can lose 1 more node": {Node: "n2", UnprovenSubnets: []string{"voice"}},
 		"can lose 1 more node, but clients would notice the loss of n2": {Node: "n2", Subnets: []string{"voice"}},
 	} {
-		if got := MarginWith(&api.ClusterStatus{Leader: "n1", LossesBearable: 1}, []*adminv1.Loss{loss}); got != want {
+		if got := MarginWith(&membership.Status{Leader: "n1", LossesBearable: 1}, []*adminv1.Loss{loss}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -18,7 +18,7 @@ const (
 )
 
 // victimsIn combines the waiting devices of this node with those in the reports of other nodes.
-func (fi *Finder) victimsIn(reports map[storage.NodeID]*NodeReport) (devices []waiting.Device) {
+func (fi *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) (devices []waiting.Device) {
 	if fi.WaitingDevices != nil {
 		devices = fi.WaitingDevices()
 	}
@@ -31,18 +31,18 @@ func (fi *Finder) victimsIn(reports map[storage.NodeID]*NodeReport) (devices []w
 }
 
 // AskVictims asks all running nodes for their waiting devices.
-func (fi *Finder) AskVictims(ctx context.Context) []waiting.Device {
+func (fi *Evaluator) AskVictims(ctx context.Context) []waiting.Device {
 	st := fi.Cluster.Status()
 	return fi.victimsIn(fi.AskNode.All(ctx, &st))
 }
 
 // CountVictims returns the number of devices without an address, given the reports of the other nodes.
-func (fi *Finder) CountVictims(reports map[storage.NodeID]*NodeReport) int {
+func (fi *Evaluator) CountVictims(reports map[storage.NodeID]*NodeReport) int {
 	return len(waiting.Distinct(fi.victimsIn(reports)))
 }
 
 // victimsByCause groups the waiting devices of this node, and those that other nodes have last reported.
-func (fi *Finder) victimsByCause() map[waiting.Cause]waiting.Group {
+func (fi *Evaluator) victimsByCause() map[waiting.Cause]waiting.Group {
 	var reports map[storage.NodeID]*NodeReport
 	if last := fi.alarms.reports.Load(); last != nil {
 		reports = *last

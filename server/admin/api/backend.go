@@ -221,7 +221,7 @@ func OptionsOf(c *config.Config, options []config.Option) []*adminv1.Option {
 	var out []*adminv1.Option
 	for _, o := range options {
 		out = append(out, &adminv1.Option{
-			Code: uint32(o.Code), Name: definitions.Name(o.Code), Value: config.ValueWords(definitions, o),
+			Code: uint32(o.Code), Name: definitions.Name(o.Code), Value: config.FormatValue(definitions, o),
 		})
 	}
 	return out
@@ -230,7 +230,7 @@ func OptionsOf(c *config.Config, options []config.Option) []*adminv1.Option {
 // Options6Of is OptionsOf for DHCPv6.
 func Options6Of(options []config.Option6) (out []*adminv1.Option) {
 	for _, o := range options {
-		name, value := o.Words()
+		name, value := o.Describe()
 		out = append(out, &adminv1.Option{Code: uint32(o.Code), Name: name, Value: value})
 	}
 	return out

@@ -9,11 +9,12 @@ import (
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/force"
+	"port67/storage/reservation/blocked"
 )
 
 // Blocked converts k for the API, or returns nil if nothing blocks. The state must not be locked.
-func (b Backend) Blocked(k *Block) *adminv1.BlockedAddress {
-	if k.Cause == NotBlocked {
+func (b Backend) Blocked(k *blocked.Block) *adminv1.BlockedAddress {
+	if k.Cause == blocked.No {
 		return nil
 	}
 	l := &k.Lease
@@ -28,7 +29,7 @@ func (b Backend) Blocked(k *Block) *adminv1.BlockedAddress {
 		out.Client = l.Client.String()
 		out.Holder = k.Holder()
 	}
-	if k.Cause == Waiting {
+	if k.Cause == blocked.Waiting {
 		out.Reason = b.WaitReason(k)
 		return out
 	}
@@ -44,9 +45,9 @@ func (b Backend) Blocked(k *Block) *adminv1.BlockedAddress {
 }
 
 // describeBooking adds to out what depends on the members.
-func (b Backend) describeBooking(k *Block, out *adminv1.BlockedAddress) {
+func (b Backend) describeBooking(k *blocked.Block, out *adminv1.BlockedAddress) {
 	out.MissingNodes = silentMembers(b.Cluster.Status())
-	if k.Cause == BeingFreed && len(out.GetMissingNodes()) == 0 {
+	if k.Cause == blocked.BeingFreed && len(out.GetMissingNodes()) == 0 {
 		out.Reason = fmt.Sprintf("the cluster frees %v from the lease of %s within a few seconds, because "+
 			"old-device-gone is on", k.Addr, out.GetHolder())
 		out.Remedy = ""
@@ -55,7 +56,7 @@ func (b Backend) describeBooking(k *Block, out *adminv1.BlockedAddress) {
 		}
 		return
 	}
-	out.Cause = Booked
+	out.Cause = blocked.Booked
 	if away := out.GetMissingNodes(); len(away) > 0 {
 		out.Remedy += ". That command needs every node, so it is refused without " + humanize.List(away, "and") +
 			b.withoutRemedy(k.Addr, away)
@@ -75,20 +76,20 @@ func (b Backend) withoutRemedy(a netip.Addr, away []string) string {
 }
 
 // WaitReason describes the wait of k.
-func (b Backend) WaitReason(k *Block) string {
+func (b Backend) WaitReason(k *blocked.Block) string {
 	text := "the former reservation of " + k.Addr.String() + " was served without a quorum, " +
 		"so the device gets the address only "
 	switch {
 	case b.Cluster.Status().Leader == "": // Cluster time stands still.
 		return text + "after a wait, which cannot end without a quorum. Start more nodes"
 	case k.Wait.Open():
-		return text + b.WaitWords(k.Wait.Lease)
+		return text + b.DescribeWait(k.Wait.Lease)
 	}
 	return text + "from " + b.Cluster.Wall(k.Wait.Until).UTC().Format(time.DateTime) + " UTC"
 }
 
-// BlockedWords returns the reason and the remedy of x in one line.
-func BlockedWords(x *adminv1.BlockedAddress) string {
+// DescribeBlocked returns the reason and the remedy of x in one line.
+func DescribeBlocked(x *adminv1.BlockedAddress) string {
 	return strings.TrimSuffix(x.GetReason()+": "+x.GetRemedy(), ": ")
 }
 

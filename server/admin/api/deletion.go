@@ -43,9 +43,9 @@ func (d Deletion) Propose(ctx context.Context, c storage.Command) (storage.Resul
 	one := d.EveryMember
 	switch c := c.(type) {
 	case storage.ReleaseLease:
-		one.Subject = "lease " + lease.UnitWords(c.Addr, c.Bits)
+		one.Subject = "lease " + lease.FormatUnit(c.Addr, c.Bits)
 	case storage.DeleteLease:
-		one.Subject = "lease " + lease.UnitWords(c.Addr, c.Bits)
+		one.Subject = "lease " + lease.FormatUnit(c.Addr, c.Bits)
 		if len(d.without) > 0 {
 			one.Subject += " (without node " + strings.Join(d.without, ", ") +
 				"; the old device stays off until its booking ends)"

@@ -11,6 +11,7 @@ import (
 
 	"port67/storage"
 	"port67/storage/force"
+	"port67/storage/membership"
 )
 
 // silentRemedy is the advice for a change that needs a member that does not respond.
@@ -69,7 +70,7 @@ func (m EveryMember) Outcome(r storage.Result, err error, otherwise string) erro
 }
 
 // silentMembers returns the names of the members that are not alive.
-func silentMembers(status ClusterStatus) (names []string) {
+func silentMembers(status membership.Status) (names []string) {
 	for i := range status.Members {
 		if m := &status.Members[i]; !m.Node.Removed && !m.Alive {
 			names = append(names, m.Node.Name)
@@ -80,7 +81,7 @@ func silentMembers(status ClusterStatus) (names []string) {
 
 // RequireAllAlive returns an error if any member is not alive. It guards changes that every member must
 // receive. otherwise describes what a member would do if it missed the change.
-func RequireAllAlive(status ClusterStatus, otherwise string) error {
+func RequireAllAlive(status membership.Status, otherwise string) error {
 	if names := silentMembers(status); len(names) > 0 {
 		return errSilent(names, otherwise)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"port67/server/diag/lastseen"
+	"port67/storage/membership"
 )
 
 // The maximum times for which a node waits for the last messages of another node.
@@ -33,7 +34,8 @@ type nodeMessages struct {
 }
 
 // AskLastMessages is like AskEachNode, but returns one list.
-func AskLastMessages(ctx context.Context, b Backend, q *lastseen.Query) (found []*LastMessage, missing []string) {
+func AskLastMessages(ctx context.Context, b Backend, q *lastseen.Query,
+) (found []*LastMessage, missing []string) {
 	nodes, missing := AskLastMessagesOfEach(ctx, b, q)
 	var parser lastseen.Parser
 	for _, n := range nodes {
@@ -48,14 +50,15 @@ func AskLastMessages(ctx context.Context, b Backend, q *lastseen.Query) (found [
 	return found, missing
 }
 
-// AskLastMessagesOfEach asks all nodes at the same time. missing lists the nodes that gave no answer, with the reasons.
+// AskLastMessagesOfEach asks all nodes at the same time. missing lists the nodes that gave no answer, with
+// the reasons.
 func AskLastMessagesOfEach(ctx context.Context, b Backend, q *lastseen.Query,
 ) (found []nodeMessages, missing []string) {
 	if b.LastMessages == nil {
 		return nil, nil
 	}
 	st := b.Cluster.Status()
-	members := slices.DeleteFunc(st.Members, func(m MemberStatus) bool { return m.Node.Removed })
+	members := slices.DeleteFunc(st.Members, func(m membership.Member) bool { return m.Node.Removed })
 	lists, errs := make([][]lastseen.Message, len(members)), make([]error, len(members))
 	var calls sync.WaitGroup
 	for i := range members {
@@ -73,7 +76,7 @@ func AskLastMessagesOfEach(ctx context.Context, b Backend, q *lastseen.Query,
 }
 
 // AskLastMessagesOf asks one node. The text of an error follows the name of the node.
-func AskLastMessagesOf(ctx context.Context, b Backend, m *MemberStatus, q *lastseen.Query,
+func AskLastMessagesOf(ctx context.Context, b Backend, m *membership.Member, q *lastseen.Query,
 ) ([]lastseen.Message, error) {
 	if !m.Alive && m.Node.ID != b.Cluster.Self() {
 		return nil, errors.New("is not responding")

@@ -53,7 +53,7 @@ func (m *LastMessage) Describe(conf *config.Compiled) *adminv1.LastMessage {
 	if label != "" {
 		way += " (" + label + ")"
 	}
-	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", AgeWords(time.Since(m.Time)), way, m.OutcomeWords())
+	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", FormatAge(time.Since(m.Time)), way, m.DescribeOutcome())
 	return out
 }
 
@@ -61,7 +61,7 @@ func (m *LastMessage) Describe(conf *config.Compiled) *adminv1.LastMessage {
 func (m *LastMessage) addresses() (all []string) {
 	for _, l := range m.Leases {
 		if l.Addr.IsValid() {
-			all = append(all, lease.UnitWords(l.Addr, l.Bits))
+			all = append(all, lease.FormatUnit(l.Addr, l.Bits))
 		}
 	}
 	return all
@@ -114,8 +114,8 @@ func (m *LastMessage) Subnet(conf *config.Compiled) *config.CompiledSubnet {
 	return nil
 }
 
-// AgeWords returns a duration in one unit, rounded down.
-func AgeWords(d time.Duration) string {
+// FormatAge returns a duration in one unit, rounded down.
+func FormatAge(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
 	case d < 2*time.Minute:
@@ -128,8 +128,8 @@ func AgeWords(d time.Duration) string {
 	return fmt.Sprintf("%d days", d/day)
 }
 
-// OutcomeWords returns the outcome of m in a few words.
-func (m *LastMessage) OutcomeWords() string {
+// DescribeOutcome returns the outcome of m in a few words.
+func (m *LastMessage) DescribeOutcome() string {
 	if given := strings.Join(m.addresses(), " and "); given != "" {
 		if m.LacksPrefix() {
 			given += " and no prefix"

@@ -108,15 +108,15 @@ func (f *LeaseFilter) names(l *lease.Lease) bool {
 	return f.client.Is(l) && (f.Hostname == "" || strings.EqualFold(l.Hostname, f.Hostname))
 }
 
-// clues returns clues of which each matching lease has one, or none if any lease can match.
-func (f *LeaseFilter) clues() (all lease.Signatures) {
+// signatures returns signatures of which each matching lease has one, or none if any lease can match.
+func (f *LeaseFilter) signatures() (all lease.Signatures) {
 	if k := f.client.Key; k != "" {
 		all.Add(lease.OctetsSignature(cmp.Or(k.DUID(), string(k))))
 	}
 	if f.client.Hardware != "" {
 		all.Add(lease.OctetsSignature(f.client.Hardware))
 	}
-	ascii := utf8.RuneCountInString(f.Hostname) == len(f.Hostname) // A clue ignores only the case of ASCII.
+	ascii := utf8.RuneCountInString(f.Hostname) == len(f.Hostname) // A signature ignores only the case of ASCII.
 	if len(all) == 0 && f.Hostname != "" && ascii {
 		all.Add(lease.NameSignature(f.Hostname))
 	}
@@ -125,10 +125,10 @@ func (f *LeaseFilter) clues() (all lease.Signatures) {
 
 // Seek returns the leases in the prefixes of f, as Walk does. It may skip leases that do not match f.
 func (b Backend) Seek(ctx context.Context, f *LeaseFilter, from netip.Addr) iter.Seq[lease.Lease] {
-	clues := f.clues()
+	signatures := f.signatures()
 	in := func(p netip.Prefix) iter.Seq[lease.Lease] {
-		if len(clues) > 0 {
-			return b.Sift(ctx, &clues, p, from)
+		if len(signatures) > 0 {
+			return b.Sift(ctx, &signatures, p, from)
 		}
 		return b.Walk(ctx, p, from)
 	}

@@ -60,7 +60,7 @@ func (b Backend) Walk(ctx context.Context, prefix netip.Prefix, from netip.Addr)
 // siftLen is the maximum number of leases that Sift reads per lock of the state.
 const siftLen = 128
 
-// Sift is like Walk, but skips the leases that do not fit wanted. A clue that the caller adds meanwhile
+// Sift is like Walk, but skips the leases that do not fit wanted. A signature that the caller adds meanwhile
 // applies from the next lease on.
 func (b Backend) Sift(ctx context.Context, wanted *lease.Signatures, prefix netip.Prefix, from netip.Addr,
 ) iter.Seq[lease.Lease] {
@@ -72,14 +72,14 @@ func (b Backend) Sift(ctx context.Context, wanted *lease.Signatures, prefix neti
 		piece := make([]lease.Lease, 0, siftLen)
 		var last netip.Addr
 		for ctx.Err() == nil {
-			clues := len(*wanted)
+			signatures := len(*wanted)
 			b.Cluster.Read(func(v storage.View) { piece, from = v.SiftLeases(piece[:0], *wanted, from) })
 			for _, l := range piece {
 				if beyond(l.Addr) || l.Addr != last && !yield(l) {
 					return
 				}
 				last = l.Addr
-				if len(*wanted) != clues {
+				if len(*wanted) != signatures {
 					from = last
 					break
 				}
@@ -126,7 +126,7 @@ func (b Backend) LeaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instan
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
 	d := b.dates()
 	out := &adminv1.Lease{
-		Address:         lease.UnitWords(l.Addr, l.Bits),
+		Address:         lease.FormatUnit(l.Addr, l.Bits),
 		Status:          adminv1.LeaseStatus(l.StatusAt(now)),
 		Client:          l.Client.String(),
 		HardwareAddress: config.FormatHardware([]byte(l.CHAddr)),
@@ -146,8 +146,8 @@ func (b Backend) LeaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instan
 	if iaid, ok := l.Client.IAID(); ok {
 		out.Iaid = &iaid
 	}
-	if l.Told != lease.Infinite {
-		out.LeaseTime = SecondsOf(l.Told)
+	if l.AckedTime != lease.Infinite {
+		out.LeaseTime = SecondsOf(l.AckedTime)
 	}
 	if conf == nil {
 		return out
@@ -176,7 +176,7 @@ func SecondsOf(s lease.Seconds) *durationpb.Duration {
 func loggedEnd(l *lease.Lease) lease.Instant {
 	switch l.Status {
 	case lease.Bound, lease.Expired:
-		return min(l.Last.Add(l.Told), l.Booked)
+		return min(l.Last.Add(l.AckedTime), l.Booked)
 	case lease.Released:
 		return l.Last
 	}

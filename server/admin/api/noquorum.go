@@ -12,11 +12,12 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/membership"
 	"port67/storage/noquorum"
 )
 
 // Awaited returns the names of the members that cannot confirm a change now.
-func Awaited(st *ClusterStatus) (names []string) {
+func Awaited(st *membership.Status) (names []string) {
 	for i := range st.Members {
 		if m := &st.Members[i]; !m.Node.Removed && (!m.Alive || m.Halted || m.Lagging || m.Deaf && !m.Leader) {
 			names = append(names, m.Node.Name)
@@ -25,9 +26,9 @@ func Awaited(st *ClusterStatus) (names []string) {
 	return names
 }
 
-// WaitWords describes when another device can get an address whose reservation was served without a quorum,
-// with leases of up to span. It is a clause that can follow "only".
-func (b Backend) WaitWords(span lease.Seconds) string {
+// DescribeWait describes when another device can get an address whose reservation was served without a
+// quorum, with leases of up to span. It is a clause that can follow "only".
+func (b Backend) DescribeWait(span lease.Seconds) string {
 	st, after := b.Cluster.Status(), config.FormatSeconds(span)+" and the grace period after "
 	if away := Awaited(&st); len(away) > 0 {
 		return after + "every node has applied the change. That waits for " + humanize.List(away, "and") +
@@ -82,9 +83,10 @@ func (b Backend) WaitWarnings(waits map[netip.Addr]lease.Seconds) []string {
 	case 0:
 		return nil
 	case 1:
-		return []string{fmt.Sprintf("another device can get %v only %s", all[0], b.WaitWords(longest))}
+		return []string{fmt.Sprintf("another device can get %v only %s", all[0], b.DescribeWait(longest))}
 	default:
-		return []string{fmt.Sprintf("other devices can get %s only %s", addressWords(all), b.WaitWords(longest))}
+		return []string{fmt.Sprintf("other devices can get %s only %s", formatAddresses(all),
+			b.DescribeWait(longest))}
 	}
 }
 
@@ -101,11 +103,11 @@ func (b Backend) SeparationWarnings(shared []netip.Addr) []string {
 	}
 	return []string{fmt.Sprintf("this change separates clients that have shared %s, but %s may still give them "+
 		"one address: do not run them at the same time until every node has applied the change",
-		addressWords(slices.Compact(shared)), nodes)}
+		formatAddresses(slices.Compact(shared)), nodes)}
 }
 
-// addressWords names the first of some reserved addresses, and counts the others.
-func addressWords(all []netip.Addr) string {
+// formatAddresses names the first of some reserved addresses, and counts the others.
+func formatAddresses(all []netip.Addr) string {
 	if len(all) <= 2 {
 		return humanize.List(humanize.Each(all, netip.Addr.String), "and")
 	}
@@ -115,11 +117,11 @@ func addressWords(all []netip.Addr) string {
 // Served returns b for a call that reads this node's own copy. If the node serves alone after a restart, the
 // result reads the state from which it serves, because the state that it has applied is old or empty.
 func (b Backend) Served() Backend {
-	node, ok := b.Cluster.Cluster.(interface{ Alone() *noquorum.Copy })
+	node, ok := b.Cluster.Cluster.(interface{ NoQuorumCopy() *noquorum.Copy })
 	if !ok {
 		return b
 	}
-	if c := node.Alone(); c != nil && b.Cluster.Status().Unapplied > 0 {
+	if c := node.NoQuorumCopy(); c != nil && b.Cluster.Status().Unapplied > 0 {
 		b.Cluster.Cluster = fixedState{b.Cluster.Cluster, c.View()}
 	}
 	return b

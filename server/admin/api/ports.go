@@ -14,12 +14,6 @@ import (
 	"port67/storage/membership"
 )
 
-// ClusterStatus is the cluster as one node sees it.
-type ClusterStatus = membership.Status
-
-// MemberStatus is one member as a node sees it.
-type MemberStatus = membership.Member
-
 // Cluster is the part of the cluster that every service needs. admin.Cluster describes the methods of this
 // interface and of the other parts.
 type Cluster interface {
@@ -27,7 +21,7 @@ type Cluster interface {
 	Read(f func(storage.View))
 	Barrier(ctx context.Context) error
 	Self() storage.NodeID
-	Status() ClusterStatus
+	Status() membership.Status
 	Compare(ctx context.Context) (index uint64, digests map[storage.NodeID][32]byte,
 		levels map[storage.NodeID]uint32)
 	Wall(i lease.Instant) time.Time

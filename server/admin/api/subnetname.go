@@ -50,11 +50,11 @@ func SubnetNamed(c *config.Compiled, name string, family adminv1.AddressFamily) 
 		return found[0].Prefix, nil
 	case len(found) > 1:
 		return netip.Prefix{}, fmt.Errorf("%.80q is the name of %d subnets: use one of %s", name, len(found),
-			Candidates(found, subnetWords))
+			Candidates(found, describeSubnet))
 	}
 	remedy := "use the form 10.67.0.0/16"
 	if near := nearest(all, name); len(near) > 0 {
-		remedy = "use one of " + Candidates(near, subnetWords)
+		remedy = "use one of " + Candidates(near, describeSubnet)
 	}
 	return netip.Prefix{}, fmt.Errorf("%.80q is not a prefix or the name of a subnet: %s", name, remedy)
 }
@@ -79,7 +79,7 @@ func nearest(all []*config.CompiledSubnet, name string) []*config.CompiledSubnet
 	return all
 }
 
-func subnetWords(s *config.CompiledSubnet) string {
+func describeSubnet(s *config.CompiledSubnet) string {
 	if s.Name == "" {
 		return s.Prefix.String()
 	}

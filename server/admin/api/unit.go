@@ -19,7 +19,7 @@ type Unit struct {
 func UnitOf(l *lease.Lease) Unit { return Unit{l.Addr, l.Bits} }
 
 // String returns u in its usual notation.
-func (u Unit) String() string { return lease.UnitWords(u.Addr, u.Bits) }
+func (u Unit) String() string { return lease.FormatUnit(u.Addr, u.Bits) }
 
 // Prefix returns the prefix that contains exactly u.
 func (u Unit) Prefix() netip.Prefix {

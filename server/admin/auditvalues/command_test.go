@@ -194,7 +194,7 @@ func TestConfig_Words(t *testing.T) {
 		addConfig(&d, decode(t, c[0]), &storage.SetConfig{Config: decode(t, c[1])})
 		var got []string
 		for _, o := range d.Objects {
-			got = append(got, o.Words())
+			got = append(got, o.Describe())
 		}
 		if strings.Join(got, "\n") != c[2] {
 			t.Errorf("got %q, want %q", got, c[2])

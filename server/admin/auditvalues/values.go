@@ -151,7 +151,7 @@ func sourceKeyValues(k *storage.SourceKey) []value {
 }
 
 func leaseName(l *lease.Lease) string {
-	name := "lease " + lease.UnitWords(l.Addr, l.Bits)
+	name := "lease " + lease.FormatUnit(l.Addr, l.Bits)
 	if l.Client != "" {
 		name += " of " + l.Client.String()
 	}

@@ -7,6 +7,7 @@ import (
 	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/reservation/blocked"
 	"port67/storage/reservation/olddevice"
 )
 
@@ -18,8 +19,8 @@ func (s *Service) blockWarnings(p *planned) (out []string) {
 	if p.old == nil {
 		return nil
 	}
-	var finder api.Blocks
-	var first []api.Block
+	var finder blocked.Finder
+	var first []blocked.Block
 	var count int
 	frees := s.AllRespond()
 	for _, l := range (Scope{}).Lists(p.next.Config) {
@@ -27,7 +28,7 @@ func (s *Service) blockWarnings(p *planned) (out []string) {
 			s.Cluster.Read(func(v storage.View) {
 				for i := range some {
 					k := p.newBlock(v, &finder, &some[i])
-					if k.Cause == api.NotBlocked || k.Cause == api.BeingFreed && frees && !k.Bound {
+					if k.Cause == blocked.No || k.Cause == blocked.BeingFreed && frees && !k.Bound {
 						continue
 					}
 					count++
@@ -39,7 +40,7 @@ func (s *Service) blockWarnings(p *planned) (out []string) {
 		}
 	}
 	for i := range first {
-		out = append(out, "after this change, "+api.BlockedWords(s.Blocked(&first[i])))
+		out = append(out, "after this change, "+api.DescribeBlocked(s.Blocked(&first[i])))
 	}
 	if count > blocksNamed {
 		out = append(out, fmt.Sprintf("in total, %d reserved addresses of this change are blocked: after the "+
@@ -49,22 +50,22 @@ func (s *Service) blockWarnings(p *planned) (out []string) {
 }
 
 // newBlock returns the block of r, a reservation of p, unless its client has the reservation already.
-func (p *planned) newBlock(v storage.View, finder *api.Blocks, r *config.Reservation) api.Block {
+func (p *planned) newBlock(v storage.View, finder *blocked.Finder, r *config.Reservation) blocked.Block {
 	before, served := v.Config().SubnetOf(r.Address)
 	after, stays := p.next.SubnetOf(r.Address)
 	if !served || !stays {
-		return api.Block{}
+		return blocked.Block{}
 	}
 	if was, ok := before.ReservationAt(r.Address); ok && was.SameClient(r) {
-		return api.Block{}
+		return blocked.Block{}
 	}
 	k := finder.Of(v, r)
-	bySetting := olddevice.Statement{Form: olddevice.BySetting, Now: r}
+	bySetting := olddevice.Declaration{Form: olddevice.BySetting, Now: r}
 	switch gone := after.Link.Identity.OldDeviceGone; { // Of knows only the setting that is in force.
-	case k.Cause == api.BeingFreed && !gone:
-		k.Cause = api.Booked
-	case k.Cause == api.Booked && gone && k.CoveredBy(v, bySetting):
-		k.Cause = api.BeingFreed
+	case k.Cause == blocked.BeingFreed && !gone:
+		k.Cause = blocked.Booked
+	case k.Cause == blocked.Booked && gone && k.CoveredBy(v, bySetting):
+		k.Cause = blocked.BeingFreed
 	}
 	return k
 }

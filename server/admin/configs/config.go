@@ -409,7 +409,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	resp.Warnings = append(p.warnings(), s.warningsOf(now.Config, p, req)...)
 	resp.Conflicts = p.conflicts()
 	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
-		resp.Warnings = slices.Concat(s.aloneWarnings(p), s.blockWarnings(p), s.placeWarnings(ctx, p),
+		resp.Warnings = slices.Concat(s.noQuorumWarnings(p), s.blockWarnings(p), s.placeWarnings(ctx, p),
 			s.recoveryWarnings(p.next), resp.Warnings)
 		release() // The parsed text now counts with its real size, which leaves more for the forecast.
 		s.forecast(ctx, &now, p, resp)

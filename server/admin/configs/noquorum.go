@@ -12,9 +12,9 @@ import (
 	"port67/storage/reservation"
 )
 
-// aloneWarnings states the price of without-quorum where next turns it on, and names the addresses that wait
-// because next ends their reservations (safety.md §3, rule 7).
-func (s *Service) aloneWarnings(p *planned) (out []string) {
+// noQuorumWarnings states the price of without-quorum where next turns it on, and names the addresses that
+// wait because next ends their reservations (safety.md §3, rule 7).
+func (s *Service) noQuorumWarnings(p *planned) (out []string) {
 	old, next := p.old, p.next.Config
 	for i := range next.Subnets {
 		sub, was := &next.Subnets[i], false
@@ -29,14 +29,14 @@ func (s *Service) aloneWarnings(p *planned) (out []string) {
 	}
 	var waits bool
 	s.Cluster.Read(func(v storage.View) { waits = len(v.Waits().All()) > 0 })
-	if old == nil || !old.Config.ServesAlone() && !waits {
+	if old == nil || !old.Config.ServesWithoutQuorum() && !waits {
 		return out
 	}
-	return append(out, s.promiseWarnings(p)...)
+	return append(out, s.pinnedWarnings(p)...)
 }
 
-// promiseWarnings names the addresses whose promises p ends, or whose clients it separates.
-func (s *Service) promiseWarnings(p *planned) []string {
+// pinnedWarnings names the addresses whose promises p ends, or whose clients it separates.
+func (s *Service) pinnedWarnings(p *planned) []string {
 	var addresses []netip.Addr
 	s.Cluster.Read(func(v storage.View) { addresses = v.ReservedAddresses() })
 	for at := range p.records.Spots(reservation.Cursor{}) {

@@ -351,7 +351,7 @@ func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 	failed := &errdetails.PreconditionFailure{}
 	for _, o := range list {
 		failed.Violations = append(failed.Violations, &errdetails.PreconditionFailure_Violation{
-			Type: "OVERWRITE", Subject: o.GetPath(), Description: overwrittenWords(o),
+			Type: "OVERWRITE", Subject: o.GetPath(), Description: describeOverwritten(o),
 		})
 	}
 	more := ""
@@ -361,12 +361,12 @@ func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 	return &api.CallError{
 		Code: codes.FailedPrecondition, Details: []protoadapt.MessageV1{failed},
 		Text: fmt.Sprintf("%s: %s: %s%s: %s, or set overwrite (dhcpctl: --yes)",
-			name, why, overwrittenWords(list[0]), more, remedy),
+			name, why, describeOverwritten(list[0]), more, remedy),
 	}
 }
 
-// overwrittenWords describes a change that would be undone, with its author.
-func overwrittenWords(o *adminv1.Overwritten) string {
+// describeOverwritten describes a change that would be undone, with its author.
+func describeOverwritten(o *adminv1.Overwritten) string {
 	words := o.GetPath() + ": " + o.GetText()
 	if o.GetRevision() != 0 {
 		author := cmp.Or(o.GetAuthor(), "an unknown author")

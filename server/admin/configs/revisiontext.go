@@ -38,22 +38,22 @@ func DescribeChanges(page []*adminv1.Revision, history []storage.Revision) {
 		changes := config.Diff(before, after, nil).Changes
 		r.ChangeCount = uint32(len(changes))
 		for _, c := range changes[:min(len(changes), changesMax)] {
-			r.Changes = append(r.Changes, changeWords(c))
+			r.Changes = append(r.Changes, describeChange(c))
 		}
 	}
 }
 
-// changeWords describes a change, starting with the innermost object.
-func changeWords(c config.Change) string {
-	words := c.At.Words()
+// describeChange describes a change, starting with the innermost object.
+func describeChange(c config.Change) string {
+	words := c.At.Describe()
 	for outer := range c.At.Outer.Outwards() {
 		switch outer.Kind {
 		case config.StepSubnet:
 			words += " of " + outer.Name
 		case config.StepByClass:
-			words += " " + outer.Words()
+			words += " " + outer.Describe()
 		default:
-			words += " of " + outer.Words()
+			words += " of " + outer.Describe()
 		}
 	}
 	return words + " " + c.Text

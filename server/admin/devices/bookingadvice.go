@@ -55,7 +55,7 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 	}
 	for _, a := range reserved {
 		k, cure := s.blockFor(d, a, would[a.Is6()])
-		if k.Cause == api.NotBlocked {
+		if k.Cause == blocked.No {
 			add(a.Is6(), s.unseenCardAdvice(d, a, would[a.Is6()], now))
 			continue
 		}
@@ -152,7 +152,8 @@ func (d *device) poolAdvice(m *api.LastMessage, link *config.Link, x *adminv1.Ex
 
 // blockFor says what keeps the device from the reserved address a, and which setting would prevent that. The
 // forecast x and the device's messages also show the stages of a boot that get another address.
-func (s *Service) blockFor(d *device, a netip.Addr, x *adminv1.ExplainResponse) (k api.Block, cure string) {
+func (s *Service) blockFor(d *device, a netip.Addr, x *adminv1.ExplainResponse,
+) (k blocked.Block, cure string) {
 	waits := x != nil && x.GetAddress() != a.String()
 	s.Cluster.Read(func(v storage.View) {
 		sub, ok := v.Config().SubnetOf(a)
@@ -183,8 +184,9 @@ func (s *Service) blockFor(d *device, a netip.Addr, x *adminv1.ExplainResponse) 
 
 // blockAdvice describes the lease of k, which x has for the API. It omits the device's own DECLINEs, because
 // advise names them.
-func (d *device) blockAdvice(k *api.Block, x *adminv1.BlockedAddress, cure string) string {
-	if k.Cause == api.Waiting || k.Cause == api.Declined && d.isIdentifiedBy(leaseIdentifiers(&k.Lease)) {
+func (d *device) blockAdvice(k *blocked.Block, x *adminv1.BlockedAddress, cure string) string {
+	if k.Cause == blocked.Waiting || k.Cause == blocked.Declined &&
+		d.isIdentifiedBy(leaseIdentifiers(&k.Lease)) {
 		return ""
 	}
 	reason, remedy := x.GetReason(), x.GetRemedy()
@@ -192,7 +194,7 @@ func (d *device) blockAdvice(k *api.Block, x *adminv1.BlockedAddress, cure strin
 		reason = fmt.Sprintf("the device has also got %v, as %v. With that identity, %s", k.Asker.Addr,
 			k.Asker.Client, reason)
 	}
-	if cure != "" && x.GetCause() == api.Booked {
+	if cure != "" && x.GetCause() == blocked.Booked {
 		remedy = cure + ". Then, " + remedy // A lease that is granted without the setting is firm.
 	}
 	return strings.TrimSpace(asSentence(reason) + " " + asSentence(remedy))

@@ -30,7 +30,7 @@ const (
 // servesBootFiles reports whether any node may have received requests for boot files.
 func (s *Service) servesBootFiles() (used bool) {
 	s.Cluster.Read(func(v storage.View) { used = boot.Used(v) })
-	return used || s.Finder.Boot != nil && s.Finder.Boot.Serves()
+	return used || s.Evaluator.Boot != nil && s.Evaluator.Boot.Serves()
 }
 
 // addBoot adds the device's last requests for boot files, from all nodes that respond within a second.
@@ -57,7 +57,7 @@ func (s *Service) addBoot(ctx context.Context, d *device) {
 			})
 		}
 	}
-	all := s.Finder.BootFetches(req.GetAddresses())
+	all := s.Evaluator.BootFetches(req.GetAddresses())
 	calls.Wait()
 	for i := range others {
 		all = append(all, others[i].GetBootFetches()...)
@@ -88,7 +88,7 @@ func bootSteps(fetches []*adminv1.BootFetch) (told []*adminv1.BootStep) {
 		if i+1 < len(fetches) && sentence(f, "") == sentence(fetches[i+1], "") {
 			continue // Firmware repeats a request that fails.
 		}
-		step := &adminv1.BootStep{Text: sentence(f, api.AgeWords(age)+" ago"), Result: f.GetResult()}
+		step := &adminv1.BootStep{Text: sentence(f, api.FormatAge(age)+" ago"), Result: f.GetResult()}
 		told = slices.Insert(told, 0, step)
 	}
 	return told

@@ -38,7 +38,7 @@ type Service struct {
 	Captures  *Captures
 	Others    api.PeerDialer
 	Forecasts *Explanations
-	Finder    *alarms.Finder
+	Evaluator *alarms.Evaluator
 	Records   *reservations.Service
 	Journal   api.Journal
 	AskReport func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
@@ -75,7 +75,7 @@ func (s *Service) findDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	asked := make(chan []alarms.SharedAddress, 1)
 	go func() { // A silent node then delays the search only once.
 		st := s.Cluster.Status()
-		asked <- s.Finder.SharedAddresses(s.Finder.AskNode.All(ctx, &st))
+		asked <- s.Evaluator.SharedAddresses(s.Evaluator.AskNode.All(ctx, &st))
 	}()
 	found, partial := s.match(ctx, &now, wanted)
 	present := found.present(now.Now)
@@ -285,11 +285,11 @@ type device struct {
 
 // deviceIndex groups identifiers into devices.
 type deviceIndex struct {
-	all   []*device
-	of    map[deviceIdentifier]*device
-	at    map[reservationID]*device // the holders of places and classes
-	clues lease.Signatures          // of all identifiers
-	more  bool
+	all        []*device
+	of         map[deviceIdentifier]*device
+	at         map[reservationID]*device // the holders of places and classes
+	signatures lease.Signatures          // of all identifiers
+	more       bool
 }
 
 // add adds the identifiers to the device that already has one of them, or to a new device.
@@ -309,7 +309,7 @@ func (g *deviceIndex) add(traits []deviceIdentifier) {
 	for _, m := range traits {
 		if g.of[m] == nil {
 			g.of[m] = d
-			g.clues.Add(m.clue())
+			g.signatures.Add(m.signature())
 			d.identifiers = append(d.identifiers, m)
 		}
 	}
@@ -360,7 +360,7 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 		return
 	}
 	holder := map[netip.Addr]*device{}
-	for l := range s.Sift(ctx, &g.clues, netip.Prefix{}, netip.Addr{}) {
+	for l := range s.Sift(ctx, &g.signatures, netip.Prefix{}, netip.Addr{}) {
 		if d := g.find(leaseIdentifiers(&l)); d != nil {
 			g.add(leaseIdentifiers(&l))
 			d.has = append(d.has, l)

@@ -85,7 +85,7 @@ func adviseOn(m *api.LastMessage, x *adminv1.ExplainResponse, conf *config.Compi
 		return "If the device keeps asking, the offers probably do not reach it. Check " + path + "."
 	case m.Leases[0].Addr.IsValid() && bound, m.Outcome == outcome.Declined, m.Outcome == outcome.Confirmed:
 		return ""
-	case servedAlone(m):
+	case servedWithoutQuorum(m):
 		return "Nothing. The device has a short lease from a node without a quorum, which the cluster stores at " +
 			"its next renewal."
 	case m.Leases[0].Addr.IsValid():

@@ -24,7 +24,7 @@ const (
 type excerpt struct {
 	name        string // as normal returns it
 	identifiers map[deviceIdentifier]bool
-	clues       lease.Signatures
+	signatures  lease.Signatures
 }
 
 // rosterFor returns a roster in which the devices with a name or a hardware address are complete. Other
@@ -57,7 +57,7 @@ func (s *Service) rosterFor(ctx context.Context, name string) (*roster, error) {
 
 func newExcerpt(name string) *excerpt {
 	e := &excerpt{name: normal(name), identifiers: map[deviceIdentifier]bool{}}
-	e.clues.Add(lease.NameSignature(e.name))
+	e.signatures.Add(lease.NameSignature(e.name))
 	if hardware, err := hex.DecodeString(strings.ReplaceAll(e.name, ":", "")); err == nil {
 		e.add(deviceIdentifier{byHardware, string(hardware)})
 	}
@@ -67,7 +67,7 @@ func newExcerpt(name string) *excerpt {
 func (e *excerpt) add(ids ...deviceIdentifier) {
 	for _, id := range ids {
 		e.identifiers[id] = true
-		e.clues.Add(id.clue())
+		e.signatures.Add(id.signature())
 	}
 }
 
@@ -75,7 +75,7 @@ func (e *excerpt) has(id deviceIdentifier) bool { return e.identifiers[id] }
 
 // leasesIn returns up to excerptLeasesMax leases that have the name or one of the identifiers.
 func (s *Service) leasesIn(ctx context.Context, e *excerpt) (found []lease.Lease) {
-	for l := range s.Sift(ctx, &e.clues, netip.Prefix{}, netip.Addr{}) {
+	for l := range s.Sift(ctx, &e.signatures, netip.Prefix{}, netip.Addr{}) {
 		if search.Fold(l.Hostname) == e.name || slices.ContainsFunc(leaseIdentifiers(&l), e.has) {
 			found = append(found, l)
 		}

@@ -168,5 +168,5 @@ func limitOf6(x *explain.OfIPv6) string {
 	if !prefix && x.Outcome != outcome.OverLimit {
 		return ""
 	}
-	return alarms.LimitWords(x.Decision.Config, x.Decision.Classes, prefix)
+	return alarms.DescribeLimit(x.Decision.Config, x.Decision.Classes, prefix)
 }

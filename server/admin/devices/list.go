@@ -164,7 +164,7 @@ func (f *deviceFilter) hasText(r *roster, d *summary) bool {
 		}
 	}
 	for t := range r.addresses(d) {
-		if f.identifier && text.In(lease.UnitWords(t.addr, t.bits)) {
+		if f.identifier && text.In(lease.FormatUnit(t.addr, t.bits)) {
 			return true
 		}
 	}
@@ -234,7 +234,7 @@ func (r *roster) describe(d *summary) *adminv1.ListedDevice {
 		Reserved: d.reserved, Labels: map[string]string{},
 	}
 	if d.last != nil && d.state != adminv1.DeviceState_DEVICE_STATE_WITH_ADDRESS && d.last.Leases[0].Time == 0 {
-		out.Reason = d.last.OutcomeWords()
+		out.Reason = d.last.DescribeOutcome()
 	}
 	if w := d.waiting; w != nil && w.Outcome == outcome.Offered {
 		out.Reason = "is answered, but keeps asking"
@@ -246,7 +246,7 @@ func (r *roster) describe(d *summary) *adminv1.ListedDevice {
 	}
 	byAddress := func(a, b *trace) int { return a.addr.Compare(b.addr) }
 	for _, t := range slices.SortedFunc(r.addresses(d), byAddress) {
-		out.Addresses = append(out.Addresses, lease.UnitWords(t.addr, t.bits))
+		out.Addresses = append(out.Addresses, lease.FormatUnit(t.addr, t.bits))
 	}
 	for t := range r.chain(d.start) {
 		if record := r.extras[t.extra].record; record != nil {

@@ -114,7 +114,7 @@ func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
 // matchesPartly reports whether a field of the lease contains the search text.
 func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
-	return w.part.In(l.Hostname, lease.UnitWords(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
+	return w.part.In(l.Hostname, lease.FormatUnit(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
 		l.Client.String(), circuit, remote)
 }
 
@@ -150,13 +150,14 @@ func (s *Service) exactLeases(ctx context.Context, w *deviceQuery, named map[str
 			return !w.matchesExactly(&l)
 		})
 	}
-	clues := w.clues()
+	signatures := w.signatures()
 	for hardware := range named {
-		clues.Add(deviceIdentifier{byHardware, hardware}.clue())
+		signatures.Add(deviceIdentifier{byHardware, hardware}.signature())
 	}
-	return s.bestLeases(s.Sift(ctx, &clues, netip.Prefix{}, netip.Addr{}), w.most, func(l *lease.Lease) bool {
-		return w.matchesExactly(l) || named[l.CHAddr]
-	})
+	return s.bestLeases(s.Sift(ctx, &signatures, netip.Prefix{}, netip.Addr{}), w.most,
+		func(l *lease.Lease) bool {
+			return w.matchesExactly(l) || named[l.CHAddr]
+		})
 }
 
 // partialLeases returns the best leases that match only partly. It may have to read all leases.

@@ -45,7 +45,7 @@ func (r *roster) find(field string, prefer preference, texts ...string) ([]summa
 			note(d, search.Fold(name))
 		}
 		for t := range r.addresses(d) {
-			note(d, lease.UnitWords(t.addr, t.bits))
+			note(d, lease.FormatUnit(t.addr, t.bits))
 		}
 	}
 	var out []summary
@@ -167,7 +167,7 @@ func (s *Service) resolveAddress(ctx context.Context, address *string, prefer pr
 	slices.SortFunc(all, func(a, b *trace) int {
 		return cmp.Or(a.addr.BitLen()-b.addr.BitLen(), cmp.Compare(b.seen, a.seen))
 	})
-	unit := func(t *trace) string { return lease.UnitWords(t.addr, t.bits) }
+	unit := func(t *trace) string { return lease.FormatUnit(t.addr, t.bits) }
 	switch {
 	case len(all) == 0:
 		return api.ErrNotFound("lease", *address, "this device has no lease: dhcpctl device says why")

@@ -41,7 +41,7 @@ func (m *matches) present(now lease.Instant) matches {
 	}
 	for _, heard := range m.messages {
 		latest := api.LatestMessage(of[heard.Client], heard.IsIPv6())
-		if servedAlone(heard) || heard == latest && asksInVain(heard) {
+		if servedWithoutQuorum(heard) || heard == latest && asksInVain(heard) {
 			out.messages = append(out.messages, heard)
 		}
 	}

@@ -120,7 +120,7 @@ func (s *Service) askNodes(ctx context.Context) func() *hearsay {
 	calls.Go(func() {
 		h.messages, h.missing = api.AskLastMessages(ctx, s.Backend, &lastseen.Query{All: true, Brief: true})
 	})
-	calls.Go(func() { h.victims = s.Finder.AskVictims(ctx) })
+	calls.Go(func() { h.victims = s.Evaluator.AskVictims(ctx) })
 	return func() *hearsay {
 		calls.Wait()
 		return &h
@@ -301,13 +301,14 @@ func (r *roster) addMessage(m *api.LastMessage) {
 	i, known := r.leaseAt(m.Leases[0].Addr)
 	if m.Client != "" {
 		t := trace{kind: message, name: m.Hostname, seen: m.Time.Unix(), extra: int32(len(r.extras))}
-		if servedAlone(m) && (!known || r.traces[i].kind != boundLease) {
+		if servedWithoutQuorum(m) && (!known || r.traces[i].kind != boundLease) {
 			t.kind, t.addr = boundLease, m.Leases[0].Addr
 		}
 		r.extras = append(r.extras, extra{message: m})
 		r.addClient(t, m.Hardware, m.Client)
 		// No lease connects such a client to its reservation by client-id.
-		if own, ok := r.index[maphash.String(r.seed, string(m.Client))+uint64(byClient)]; ok && servedAlone(m) {
+		if own, ok := r.index[maphash.String(r.seed, string(m.Client))+uint64(byClient)]; ok &&
+			servedWithoutQuorum(m) {
 			r.join(own, int32(len(r.traces)-1))
 		}
 	}
@@ -323,8 +324,8 @@ func (r *roster) addVictims(victims []waiting.Device) {
 	}
 }
 
-// servedAlone reports whether m was answered with a lease that is still running, but is in no log.
-func servedAlone(m *api.LastMessage) bool {
+// servedWithoutQuorum reports whether m was answered with a lease that is still running, but is in no log.
+func servedWithoutQuorum(m *api.LastMessage) bool {
 	return m.Outcome == outcome.ServedAlone && time.Since(m.Time) < time.Duration(m.Leases[0].Time)*time.Second
 }
 

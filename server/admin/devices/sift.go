@@ -11,20 +11,21 @@ import (
 	"port67/storage/lease"
 )
 
-// clue returns a clue that all leases with the identifier have.
-func (id deviceIdentifier) clue() lease.Signature {
+// signature returns a signature that all leases with the identifier have.
+func (id deviceIdentifier) signature() lease.Signature {
 	if id.kind == byClient {
 		return lease.OctetsSignature(cmp.Or(lease.Key(id.value).DUID(), id.value))
 	}
 	return lease.OctetsSignature(id.value)
 }
 
-// clues returns clues for all leases that match a search exactly, unless the search is for an address.
-func (w *deviceQuery) clues() (all lease.Signatures) {
+// signatures returns signatures for all leases that match a search exactly, unless the search is for an
+// address.
+func (w *deviceQuery) signatures() (all lease.Signatures) {
 	for _, id := range leaseIdentifiers(&lease.Lease{
 		CHAddr: w.client.Hardware, Client: cmp.Or(w.client.Key, w.clientID),
 	}) {
-		all.Add(id.clue())
+		all.Add(id.signature())
 	}
 	if w.client != (api.ClientSelector{}) {
 		return all
@@ -33,7 +34,7 @@ func (w *deviceQuery) clues() (all lease.Signatures) {
 		all.Add(lease.NameSignature(form))
 		all.Add(lease.TextSignature(form))
 		if digits, marked := strings.CutPrefix(form, "hex:"); marked {
-			octets, _ := hex.DecodeString(digits) // A needless clue is harmless.
+			octets, _ := hex.DecodeString(digits) // A needless signature is harmless.
 			all.Add(lease.TextSignature(string(octets)))
 		}
 	}

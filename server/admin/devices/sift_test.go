@@ -16,7 +16,7 @@ import (
 
 func serviceOf(c *admintest.Cluster) *devices.Service {
 	b := api.Backend{Cluster: api.AuditedCluster{Cluster: c}}
-	return &devices.Service{Backend: b, Finder: &alarms.Finder{Backend: b}, Rosters: &devices.Rosters{}}
+	return &devices.Service{Backend: b, Evaluator: &alarms.Evaluator{Backend: b}, Rosters: &devices.Rosters{}}
 }
 
 // tangled returns a cluster whose leases and reservations share names and identifiers at random.
@@ -41,7 +41,7 @@ func tangled(t *testing.T, seed uint64) *admintest.Cluster {
 		name := []string{"pc-%d", "PC-%d.example.org", "straße-%d"}[pick()%3]
 		take := storage.TakeLease{
 			Client: admintest.Client(pick(), fmt.Sprintf(name, pick())),
-			Addr:   netip.AddrFrom4([4]byte{10, 1, i, 1}), Left: 3600, Told: 3600,
+			Addr:   netip.AddrFrom4([4]byte{10, 1, i, 1}), Left: 3600, AckedTime: 3600,
 		}
 		take.Client.RelayInfo = fmt.Sprintf("\x01\x06Port.%d\x02\x02\x00%c", 1+i%9, pick())
 		switch duid := admintest.DUID(pick()); pick() % 5 {
@@ -91,7 +91,7 @@ func TestSearch_FindsTheSameAsReadingAllLeases(t *testing.T) {
 	}
 }
 
-// The table is larger than one piece of a search. One machine has more identifiers than a search has clues,
+// The table is larger than one piece of a search. One machine has more identifiers than a search has signatures,
 // and more leases than an excerpt may have.
 func TestSearch_InALargeTable(t *testing.T) {
 	c := tangled(t, 0)

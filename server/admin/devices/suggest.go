@@ -110,7 +110,7 @@ func (s *Service) candidates(ctx context.Context, now *configs.State, exact, par
 	for _, found := range append(exact.byPriority(now.Now, most), partial.byPriority(now.Now, most)...) {
 		for _, l := range found.leases {
 			note(leaseIdentifiers(&l), leases.ReservationName(now.Compiled, &l), l.Hostname,
-				lease.UnitWords(l.Addr, l.Bits))
+				lease.FormatUnit(l.Addr, l.Bits))
 			holders = append(holders, lastseen.Holder{Client: l.Client, Hardware: l.CHAddr})
 		}
 		for _, p := range found.reservations {

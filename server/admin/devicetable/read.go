@@ -1,5 +1,5 @@
-// Package devicetable reads and writes tables of devices (design/configuration.md#tables). For each row it returns
-// the reservations or the row's problems. It does not check whether the cluster would accept them.
+// Package devicetable reads and writes tables of devices (design/configuration.md#tables). For each row it
+// returns the reservations or the row's problems. It does not check whether the cluster would accept them.
 //
 //	read.go      a file → its rows, one at a time
 //	head.go      finds the separator and the headings

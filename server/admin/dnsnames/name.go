@@ -219,7 +219,7 @@ func dnsNamesOf(v storage.View, a netip.Addr) (out []nameEntry) {
 func dnsNameOf(conf *config.Compiled, r *zone.Record) nameEntry {
 	out := nameEntry{&adminv1.Name{
 		Name: r.Name, Address: r.Addr.String(), Client: clientText(r.Client),
-		Records: recordsOf(r.Addr, r.Forward == zone.Standing, r.Reverse == zone.Standing),
+		Records: recordsOf(r.Addr, r.Forward == zone.Present, r.Reverse == zone.Present),
 	}, r.Written}
 	if z, ok := conf.ZoneOf(r.Name); ok {
 		out.Zone = z.Name
@@ -276,9 +276,9 @@ func troubleOf(v storage.View, r *zone.Record, forward bool) (why, remedy string
 		return "", ""
 	}
 	missing := make(map[string]bool) // zones in which a record is missing
-	missing[z.Name] = forward && r.Forward != zone.Standing
+	missing[z.Name] = forward && r.Forward != zone.Present
 	if reverse, _, has := v.Config().ReverseZoneOf(r.Addr); has {
-		missing[reverse.Name] = r.Reverse != zone.Standing
+		missing[reverse.Name] = r.Reverse != zone.Present
 	}
 	for _, t := range v.ZoneTroubles() {
 		if missing[t.Zone] {

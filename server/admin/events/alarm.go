@@ -22,25 +22,25 @@ const reasonLenMax = 160
 // Alarms implements AlarmService. None of its methods needs a quorum.
 type Alarms struct {
 	adminv1.UnimplementedAlarmServiceServer
-	Finder *alarms.Finder
+	Evaluator *alarms.Evaluator
 }
 
 // ListAlarms returns the active alarms, with the most urgent first.
 func (s *Alarms) ListAlarms(context.Context, *adminv1.ListAlarmsRequest,
 ) (*adminv1.ListAlarmsResponse, error) {
-	return s.Finder.List(), nil
+	return s.Evaluator.List(), nil
 }
 
 // ListAlarmHistory returns past and active alarms, and the changes of the leader.
 func (s *Alarms) ListAlarmHistory(ctx context.Context, req *adminv1.ListAlarmHistoryRequest,
 ) (*adminv1.ListAlarmHistoryResponse, error) {
-	page, next, err := api.PageOf(s.Finder.History(ctx, req.GetSince().AsTime()), req.GetPageToken(),
+	page, next, err := api.PageOf(s.Evaluator.History(ctx, req.GetSince().AsTime()), req.GetPageToken(),
 		req.GetPageSize(), func(e *adminv1.PastAlarm) string {
 			a := e.GetAlarm()
 			return a.GetKind() + " " + a.GetSubject() + " " + a.GetStartTime().AsTime().Format(time.RFC3339Nano)
 		})
 	return &adminv1.ListAlarmHistoryResponse{
-		Entries: page, NextPageToken: next, Dropped: s.Finder.Memory.Dropped(),
+		Entries: page, NextPageToken: next, Dropped: s.Evaluator.Memory.Dropped(),
 	}, err
 }
 
@@ -56,11 +56,11 @@ func (s *Alarms) MuteAlarm(ctx context.Context, req *adminv1.MuteAlarmRequest,
 	case len(reason) > reasonLenMax:
 		return nil, api.ErrField("reason", "%d bytes long, but the maximum is %d", len(reason), reasonLenMax)
 	}
-	a, err := pick(s.Finder.List().GetAlarms(), req.GetAlarm(), "active")
+	a, err := pick(s.Evaluator.List().GetAlarms(), req.GetAlarm(), "active")
 	if err != nil {
 		return nil, err
 	}
-	m := s.Finder.NewMute(a)
+	m := s.Evaluator.NewMute(a)
 	m.EndTime = timestamppb.New(time.Now().Add(duration))
 	m.Reason, m.Author = reason, api.AuthorOf(ctx)
 	subject := "alarm " + a.GetSubject() + " for " + duration.String() + ": " + reason
@@ -70,7 +70,7 @@ func (s *Alarms) MuteAlarm(ctx context.Context, req *adminv1.MuteAlarmRequest,
 // UnmuteAlarm ends a mute early.
 func (s *Alarms) UnmuteAlarm(ctx context.Context, req *adminv1.UnmuteAlarmRequest,
 ) (*adminv1.UnmuteAlarmResponse, error) {
-	m, err := pick(s.Finder.List().GetMutes(), req.GetAlarm(), "muted")
+	m, err := pick(s.Evaluator.List().GetMutes(), req.GetAlarm(), "muted")
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +85,8 @@ func (s *Alarms) set(ctx context.Context, m *alarms.Mute, subject string, valida
 	if validateOnly {
 		return nil
 	}
-	s.Finder.NoteChange(ctx, subject, "change mute")
-	if err := s.Finder.SetMute(ctx, m); err != nil {
+	s.Evaluator.NoteChange(ctx, subject, "change mute")
+	if err := s.Evaluator.SetMute(ctx, m); err != nil {
 		return api.ErrState("DISK", "node", "the change is in force, but no node could save it: "+err.Error())
 	}
 	return nil

@@ -53,7 +53,7 @@ type Service struct {
 	api.Backend
 	Stopping  <-chan struct{}
 	Followers chan struct{}
-	Finder    *alarms.Finder
+	Evaluator *alarms.Evaluator
 	Journal   api.Journal
 	Missed    func()
 	Test      func(ctx context.Context, r *config.Receiver, key *receiver.Key, e *adminv1.Event) error
@@ -338,7 +338,7 @@ func (s *Service) expired(l *lease.Lease) history.Entry {
 		Clock: l.Booked, Wall: wall,
 		Event: history.Event{
 			What: history.Expired, Addr: l.Addr, Bits: l.Bits, Client: l.Client, HType: l.HType, CHAddr: l.CHAddr,
-			Hostname: l.Hostname, RelayInfo: l.RelayInfo, Told: l.Told, Start: start, Booked: l.Booked,
+			Hostname: l.Hostname, RelayInfo: l.RelayInfo, AckedTime: l.AckedTime, Start: start, Booked: l.Booked,
 		},
 	}
 }
@@ -350,7 +350,7 @@ func (f *subscriber) sendAlarms() error {
 		return nil
 	}
 	f.alarmsAt = time.Now().Add(alarms.AlarmPause)
-	standing := f.Finder.AlarmsNow()
+	standing := f.Evaluator.AlarmsNow()
 	tell := func(a *adminv1.Alarm) error { return f.send(notify.AlarmEvent(a)) }
 	for _, subject := range slices.Sorted(maps.Keys(f.known)) {
 		if a := f.known[subject]; standing.Texts[subject] != a.GetText() {

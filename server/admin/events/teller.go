@@ -17,11 +17,11 @@ type EventSource struct{ Events *Service }
 func (t *EventSource) Describe(e *history.Entry) *adminv1.Event { return t.Events.describe(e) }
 
 // Alarms returns the active alarms by subject. The caller must not modify the map.
-func (t *EventSource) Alarms() map[string]string { return t.Events.Finder.AlarmsNow().Texts }
+func (t *EventSource) Alarms() map[string]string { return t.Events.Evaluator.AlarmsNow().Texts }
 
 // Alarm returns all fields of the active alarm with the subject, or nil.
 func (t *EventSource) Alarm(subject string) *adminv1.Alarm {
-	return t.Events.Finder.AlarmsNow().Alarm(subject)
+	return t.Events.Evaluator.AlarmsNow().Alarm(subject)
 }
 
 // Expired returns events for the leases whose booking ended after the given instant. until is the end of the

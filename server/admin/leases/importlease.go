@@ -86,7 +86,7 @@ func (s *Service) proposeAll(ctx context.Context, takes []storage.TakeLease) ([]
 // importedResult converts the result of importing one lease.
 func importedResult(c *storage.TakeLease, r storage.Result) *adminv1.ImportedResult {
 	out := &adminv1.ImportedResult{
-		Address: lease.UnitWords(c.Addr, c.Bits), Taken: r.Refusal == storage.Granted, Known: r.Known,
+		Address: lease.FormatUnit(c.Addr, c.Bits), Taken: r.Refusal == storage.Granted, Known: r.Known,
 	}
 	if !out.Taken {
 		if out.Reason = r.Detail; out.Reason == "" {
@@ -118,7 +118,7 @@ func (s *Service) validateImport(ctx context.Context, commands []storage.TakeLea
 // takeLeaseOf converts one imported lease to a command.
 func takeLeaseOf(l *adminv1.ImportedLease) (storage.TakeLease, error) {
 	c := storage.TakeLease{
-		Declined: l.GetDeclined(), Left: spanOf(l.GetRemaining()), Told: spanOf(l.GetLeaseTime()),
+		Declined: l.GetDeclined(), Left: spanOf(l.GetRemaining()), AckedTime: spanOf(l.GetLeaseTime()),
 	}
 	u, err := api.ParseUnit("address", l.GetAddress())
 	if err != nil {

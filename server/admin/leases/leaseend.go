@@ -71,7 +71,7 @@ func prolong(leases []*adminv1.Lease, messages []*api.LastMessage) {
 			if l.Time == 0 {
 				continue
 			}
-			if address := lease.UnitWords(l.Addr, l.Bits); m.Time.After(renewals[address].at) {
+			if address := lease.FormatUnit(l.Addr, l.Bits); m.Time.After(renewals[address].at) {
 				renewals[address] = renewal{m.Time, l.Time}
 			}
 		}

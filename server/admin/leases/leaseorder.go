@@ -165,7 +165,7 @@ func (s *Service) rankByEnd(ctx context.Context, names reservationNames, r *api.
 
 // searchedFields sets the fields of out that a search reads. It is faster than leaseOf, which converts times.
 func searchedFields(out *adminv1.Lease, l *lease.Lease, names reservationNames) {
-	out.Address, out.Client = lease.UnitWords(l.Addr, l.Bits), l.Client.String()
+	out.Address, out.Client = lease.FormatUnit(l.Addr, l.Bits), l.Client.String()
 	out.HardwareAddress, out.Hostname = config.FormatHardware([]byte(l.CHAddr)), l.Hostname
 	out.CircuitId, out.RemoteId = lease.RelayIDs(l.RelayInfo)
 	out.ReservationName = names.of(l)

@@ -7,12 +7,13 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/reservation/blocked"
 )
 
 // markMisplaced sets the field blocked_address. It reads a few leases at a time, so that the log does not
 // wait.
 func markMisplaced(b api.Backend, leases []*adminv1.Lease) {
-	var finder api.Blocks
+	var finder blocked.Finder
 	for some := range slices.Chunk(leases, api.CountedAtOnce) {
 		b.Cluster.Read(func(v storage.View) {
 			for _, l := range some {
@@ -26,7 +27,7 @@ func markMisplaced(b api.Backend, leases []*adminv1.Lease) {
 }
 
 // blockedFor returns the blocked address instead of which a reserved device has got a, or "".
-func blockedFor(v storage.View, finder *api.Blocks, a netip.Addr) string {
+func blockedFor(v storage.View, finder *blocked.Finder, a netip.Addr) string {
 	l, known := v.Lease(a)
 	if !known || v.Config() == nil {
 		return ""
@@ -39,7 +40,7 @@ func blockedFor(v storage.View, finder *api.Blocks, a netip.Addr) string {
 	if !reserved || !r.Address.IsValid() || r.Address == a {
 		return ""
 	}
-	if k := finder.At(v, r.Address); k.Cause == api.NotBlocked || k.Asker.Addr != a {
+	if k := finder.At(v, r.Address); k.Cause == blocked.No || k.Asker.Addr != a {
 		return ""
 	}
 	return r.Address.String()

@@ -167,7 +167,7 @@ func (w *watch) look(ctx context.Context, send func(*adminv1.WatchLeasesResponse
 		delete(w.seen, a)
 		gone := &adminv1.WatchLeasesResponse{
 			Change: adminv1.LeaseChange_LEASE_CHANGE_REMOVED,
-			Lease:  &adminv1.Lease{Address: lease.UnitWords(a, was.bits)},
+			Lease:  &adminv1.Lease{Address: lease.FormatUnit(a, was.bits)},
 		}
 		if err := send(gone); err != nil {
 			return err

@@ -1,6 +1,6 @@
-// Package localstore keeps what the nodes remember outside the log: past alarms, mutes, the work of the last day,
-// the times of backups, and audit records that wait for a quorum. These facts matter most while nothing can
-// be committed (design/admin.md#the-memory-of-the-nodes).
+// Package localstore keeps what the nodes remember outside the log: past alarms, mutes, the work of the last
+// day, the times of backups, and audit records that wait for a quorum. These facts matter most while nothing
+// can be committed (design/admin.md#the-memory-of-the-nodes).
 //
 // Each node stores its notes in a file (file.go), and copies the notes of the other nodes (exchange.go).
 // Notes merge in any order and any number of times with the same result (notes.go), so the nodes need not

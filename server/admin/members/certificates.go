@@ -19,6 +19,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // Certificates changes the certificates of a cluster. Errors are as for Cluster.
@@ -88,7 +89,7 @@ func (s *Service) RenewCertificate(ctx context.Context, req *adminv1.RenewCertif
 }
 
 // silenceRefusal requires that the member id answers. If id is empty, all members must answer.
-func silenceRefusal(members []api.MemberStatus, id storage.NodeID) string {
+func silenceRefusal(members []membership.Member, id storage.NodeID) string {
 	for i := range members {
 		if m := &members[i]; !m.Alive && (id == "" || m.Node.ID == id) {
 			return "node " + m.Node.Name + " is not responding: start it, or see docs/security.md"

@@ -43,16 +43,16 @@ const (
 type Service struct {
 	adminv1.UnimplementedClusterServiceServer
 	api.Backend
-	Finder    *alarms.Finder
-	Members   membershipChanges
-	Examine   func() (Examination, error)
-	Traffic   func() []Traffic
-	Explainer api.Explainer
-	WayBack   func() []string
-	Activity  *activity.Recorder
-	AskReport AskReport
-	Restarter Restarter // may be nil
-	Continue  func(context.Context, redundancy.Wish) (redundancy.Continued, error)
+	Evaluator    *alarms.Evaluator
+	Members      membershipChanges
+	Examine      func() (Examination, error)
+	Traffic      func() []Traffic
+	Explainer    api.Explainer
+	WayBack      func() []string
+	Activity     *activity.Recorder
+	AskReport    AskReport
+	Restarter    Restarter // may be nil
+	TakeOverFunc func(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error)
 
 	Certificates Certificates                     // may be nil
 	Site         func() (*tls.Certificate, error) // may be nil
@@ -78,38 +78,38 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		HasQuorum:      st.LossesBearable >= 0 && st.Leader != "",
 		LossesBearable: int32(st.LossesBearable), FailureTolerance: int32(st.LossesBearable),
 		CanTakeOver: canTakeOver(&st), TakeOverDoubt: st.Doubt, OldNodes: s.oldNodes(),
-		ClusterClock: int64(st.Clock), ServedAlone: uint32(st.ServedAlone),
+		ClusterClock: int64(st.Clock), ServedAlone: uint32(st.ServedWithoutQuorum),
 		LevelOutlook: levelSupportOf(st).outlook(st.Level),
 		LevelCommon:  levelSupportOf(st).common,
 		Nodes:        alarms.NodesOf(st),
 	}
 	var e alarms.Exchanges
-	if s.Finder.Exchanges != nil {
-		e = s.Finder.Exchanges()
+	if s.Evaluator.Exchanges != nil {
+		e = s.Evaluator.Exchanges()
 		resp.Exchanges, resp.Answers, resp.AnswerTime = e.Ended, e.Answered, durationpb.New(e.AnswerTime)
 	}
-	ahead := s.Finder.Outlook(&st, alarms.FreshForOperators)
+	ahead := s.Evaluator.Outlook(&st, alarms.FreshForOperators)
 	resp.Losses, resp.UnjudgedSubnets = ahead.Losses(), ahead.Unjudged
 	if st.Yields {
 		resp.CleanStops = ahead.CleanStops()
 	}
 	resp.QuorumMargin, resp.Unserved = alarms.MarginWith(&st, resp.Losses), s.unservedInterfaces()
 	resp.Impairments = alarms.ImpairmentsOf(slices.Concat(alarms.Impairments(s.Backend, e),
-		ahead.Impairments(), s.Finder.BootImpairments()))
-	resp.UnservedClients = alarms.UnservedClientsOf(s.Finder.UnservedReports())
+		ahead.Impairments(), s.Evaluator.BootImpairments()))
+	resp.UnservedClients = alarms.UnservedClientsOf(s.Evaluator.UnservedReports())
 	if req.GetRestoreWait() {
 		resp.RestoreWait = storage.RestoreWait(s.Cluster.Read)
 	}
 	var reports map[storage.NodeID]*alarms.NodeReport
 	if req.GetAllNodes() {
 		var asked sync.WaitGroup // Both calls wait for a node that has just frozen.
-		asked.Go(func() { resp.Problems = s.Finder.List() })
-		reports = s.Finder.AskNode.All(ctx, &st)
+		asked.Go(func() { resp.Problems = s.Evaluator.List() })
+		reports = s.Evaluator.AskNode.All(ctx, &st)
 		asked.Wait()
-		resp.Devices = s.countDevices(s.Finder.CountVictims(reports))
+		resp.Devices = s.countDevices(s.Evaluator.CountVictims(reports))
 	}
 	resp.UnservedClients = append(resp.UnservedClients, alarms.UnservedClientsIn(reports)...)
-	resp.SharedAddresses = alarms.GroupShared(s.Finder.SharedAddresses(reports))
+	resp.SharedAddresses = alarms.GroupShared(s.Evaluator.SharedAddresses(reports))
 	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.Recovery()
 	resp.AddressLossTime, resp.AddressLoss = s.addressLoss(&st)
 	if st.LossesBearable < 0 && s.WayBack != nil {
@@ -181,10 +181,10 @@ func (s *Service) ListForeignServers(ctx context.Context, req *adminv1.ListForei
 	if n, err := s.node(resp.NodeName); err == nil {
 		resp.NodeName = n.GetName()
 	}
-	if s.Finder.Foreign == nil {
+	if s.Evaluator.Foreign == nil {
 		return resp, nil
 	}
-	list := s.Finder.Foreign()
+	list := s.Evaluator.Foreign()
 	for i := range list {
 		f := &list[i]
 		out := &adminv1.ForeignServer{
@@ -230,9 +230,9 @@ func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeReque
 		return resp, err
 	}
 	resp = s.Describe()
-	resp.UnservedClients = alarms.UnservedClientsOf(s.Finder.UnservedReports())
-	resp.OmittedOptions, resp.Boot = s.Finder.OmittedOptions(), s.Finder.BootFolder()
-	resp.RefusedValues = append(s.Finder.RefusedValues(), reservations.Findings(s.Cluster.Read)...)
+	resp.UnservedClients = alarms.UnservedClientsOf(s.Evaluator.UnservedReports())
+	resp.OmittedOptions, resp.Boot = s.Evaluator.OmittedOptions(), s.Evaluator.BootFolder()
+	resp.RefusedValues = append(s.Evaluator.RefusedValues(), reservations.Findings(s.Cluster.Read)...)
 	resp.ReplacingAuthority = len(s.authorities()) > 1
 	if s.Examine != nil {
 		x, err := s.Examine()
@@ -273,10 +273,10 @@ func (s *Service) Describe() *adminv1.ExamineNodeResponse {
 // unservedInterfaces returns the interfaces on which this node should serve clients but does not, sorted by
 // name.
 func (s *Service) unservedInterfaces() []*adminv1.ServedInterface {
-	if s.Finder.Unserved == nil {
+	if s.Evaluator.Unserved == nil {
 		return nil
 	}
-	why := s.Finder.Unserved()
+	why := s.Evaluator.Unserved()
 	var out []*adminv1.ServedInterface
 	for _, name := range slices.Sorted(maps.Keys(why)) {
 		out = append(out, &adminv1.ServedInterface{Name: name, Trouble: why[name]})

@@ -33,7 +33,7 @@ func (s *Doctor) ListFindings(ctx context.Context, req *adminv1.ListFindingsRequ
 ) (*adminv1.ListFindingsResponse, error) {
 	f := checks.Facts{Now: time.Now(), Here: s.SelfName()}
 	if req.GetOnlyAlarms() {
-		f.Status = &adminv1.GetStatusResponse{Problems: s.Clusters.Finder.ListFor(req.GetAlarmSubnets())}
+		f.Status = &adminv1.GetStatusResponse{Problems: s.Clusters.Evaluator.ListFor(req.GetAlarmSubnets())}
 		alarms := slices.DeleteFunc(checks.Examine(&f), func(x checks.Finding) bool { return x.Alarm == nil })
 		return findingList(alarms), nil
 	}

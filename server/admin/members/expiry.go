@@ -7,33 +7,33 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/membership"
 	"port67/storage/noquorum"
 )
 
-// loneNode is the part of a real node that decides its answers without a quorum. Package server uses the
+// noQuorumNode is the part of a real node that decides its answers without a quorum. Package server uses the
 // same methods.
-type loneNode interface {
+type noQuorumNode interface {
 	Upper() (lease.Instant, bool)
-	Alone() *noquorum.Copy
+	NoQuorumCopy() *noquorum.Copy
 }
 
 // expiryCache holds the result of firstExpiry. The state does not change without a quorum, so the leases are
 // not read again for each status.
 type expiryCache struct {
-	mu          sync.Mutex
-	index       uint64
-	servedAlone int
-	first       lease.Instant // 0: not computed yet
+	mu                  sync.Mutex
+	index               uint64
+	servedWithoutQuorum int
+	first               lease.Instant // 0: not computed yet
 }
 
 // addressLoss returns the time from which clients can lose their addresses while this node has no quorum, or
 // nil, and the explanation (design/admin.md#the-first-loss-of-an-address).
-func (s *Service) addressLoss(st *api.ClusterStatus) (*timestamppb.Timestamp, string) {
-	node, ok := s.Cluster.Cluster.(loneNode)
+func (s *Service) addressLoss(st *membership.Status) (*timestamppb.Timestamp, string) {
+	node, ok := s.Cluster.Cluster.(noQuorumNode)
 	if !ok || st.LossesBearable >= 0 {
 		return nil, ""
 	}
@@ -44,7 +44,7 @@ func (s *Service) addressLoss(st *api.ClusterStatus) (*timestamppb.Timestamp, st
 		return nil, "unknown, possibly already: this node has lost the cluster time, as after a restart, so it " +
 			"renews no lease from a pool"
 	}
-	first := s.firstExpiry(st.AppliedIndex, node.Alone())
+	first := s.firstExpiry(st.AppliedIndex, node.NoQuorumCopy())
 	if first == lease.Never {
 		return nil, "none expected: this node knows no lease that will expire"
 	}
@@ -55,7 +55,7 @@ func (s *Service) addressLoss(st *api.ClusterStatus) (*timestamppb.Timestamp, st
 		}
 	})
 	// The node does not answer in the last minute of a booking, and some clients then give up early.
-	return s.Wall(first - lease.Instant(storage.PromiseMin)), why
+	return s.Wall(first - lease.Instant(storage.LeaseTimeMin)), why
 }
 
 // firstExpiry returns the earliest result of expiryOf in the state at index.
@@ -63,14 +63,14 @@ func (s *Service) firstExpiry(index uint64, reserved *noquorum.Copy) lease.Insta
 	c := &s.expiry
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.first != 0 && c.index == index && c.servedAlone == reserved.Len() {
+	if c.first != 0 && c.index == index && c.servedWithoutQuorum == reserved.Len() {
 		return c.first
 	}
 	c.index = index
-	c.servedAlone = reserved.Len()
+	c.servedWithoutQuorum = reserved.Len()
 	c.first = lease.Never
 	for l := range s.Walk(context.Background(), netip.Prefix{}, netip.Addr{}) { // Later calls need the result.
-		if l.Status == lease.Bound && l.Last.Add(l.Told) < c.first {
+		if l.Status == lease.Bound && l.Last.Add(l.AckedTime) < c.first {
 			s.Cluster.Read(func(v storage.View) { c.first = min(c.first, expiryOf(v, &l, reserved)) })
 		}
 	}
@@ -86,12 +86,12 @@ func expiryOf(v storage.View, l *lease.Lease, reserved *noquorum.Copy) lease.Ins
 			return lease.Never
 		}
 	}
-	held := l.Last.Add(l.Told) // the latest end of the lease time that the client may have
+	held := l.Last.Add(l.AckedTime) // the latest end of the lease time that the client may have
 	expiry := held
 	_, _, _, span := v.Renewal(l.Addr, l.Bits, &client, 0, l.Last)
 	if span > 0 && v.Config().Renewals != config.RenewalsCommitted {
 		// A renewal that ends within half a lease time of the booking's end is written to the log.
-		held = max(held, l.Booked-lease.Instant(min(span, l.Told)/2))
+		held = max(held, l.Booked-lease.Instant(min(span, l.AckedTime)/2))
 		expiry = l.Booked
 	}
 	if held <= v.Clock() {

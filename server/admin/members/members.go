@@ -18,7 +18,7 @@ import (
 
 // refusalFunc returns why a change of the member id would be refused, or "". It judges by this node's view
 // of the members, so the leader may still refuse the real change.
-type refusalFunc func(members []api.MemberStatus, id storage.NodeID) string
+type refusalFunc func(members []membership.Member, id storage.NodeID) string
 
 // act makes a change of several steps. It begins only while the caller waits, so that a quorum that returns
 // later does not carry out what the caller has given up. It then goes on if the caller disconnects, because
@@ -63,7 +63,7 @@ func (s *Service) dryRun(ctx context.Context, id storage.NodeID, refusal refusal
 // judge applies refusal to the current members, and returns its result as an error.
 func (s *Service) judge(id storage.NodeID, refusal refusalFunc) error {
 	members := slices.DeleteFunc(slices.Clone(s.Cluster.Status().Members),
-		func(m api.MemberStatus) bool { return m.Node.Removed })
+		func(m membership.Member) bool { return m.Node.Removed })
 	if why := refusal(members, id); why != "" {
 		return fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
@@ -71,21 +71,21 @@ func (s *Service) judge(id storage.NodeID, refusal refusalFunc) error {
 }
 
 // removalRefusal requires a quorum without the member id, and a successor if the member is the leader.
-func removalRefusal(members []api.MemberStatus, id storage.NodeID) string {
+func removalRefusal(members []membership.Member, id storage.NodeID) string {
 	return cmp.Or(membership.RemovalRefusal(members, id), handoverRefusal(members, id))
 }
 
 // handoverRefusal requires a successor if the member id is the leader and there are other voters.
-func handoverRefusal(members []api.MemberStatus, id storage.NodeID) string {
-	if !slices.ContainsFunc(members, func(m api.MemberStatus) bool { return m.Leader && m.Node.ID == id }) ||
-		!slices.ContainsFunc(members, func(m api.MemberStatus) bool { return m.Voter && !m.Leader }) {
+func handoverRefusal(members []membership.Member, id storage.NodeID) string {
+	if !slices.ContainsFunc(members, func(m membership.Member) bool { return m.Leader && m.Node.ID == id }) ||
+		!slices.ContainsFunc(members, func(m membership.Member) bool { return m.Voter && !m.Leader }) {
 		return ""
 	}
 	return transferRefusal(members, "")
 }
 
 // transferRefusal requires that the member id can lead. If id is empty, any follower is enough.
-func transferRefusal(members []api.MemberStatus, id storage.NodeID) string {
+func transferRefusal(members []membership.Member, id storage.NodeID) string {
 	const cannot = "leadership cannot be handed over: "
 	var others []membership.Successor
 	for i := range members {

@@ -4,15 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // membersOf returns one member per letter: Leader, follower, dead, in trouble, or without a vote.
-func membersOf(letters string) (out []api.MemberStatus) {
+func membersOf(letters string) (out []membership.Member) {
 	for i, c := range letters {
 		name := "n" + string(rune('1'+i))
-		m := api.MemberStatus{
+		m := membership.Member{
 			Node: storage.Node{ID: storage.NodeID(name), Name: name}, Leader: c == 'L', Voter: c != 'w',
 			Alive: c != 'd',
 		}

@@ -43,7 +43,7 @@ func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPo
 		for _, p := range v.Config().AllPools() {
 			pools++
 			if v.ClosedUntil(p) != 0 {
-				closed = append(closed, closedPoolWords(v, p))
+				closed = append(closed, describeClosedPool(v, p))
 			}
 		}
 	})
@@ -75,8 +75,8 @@ func heldOutputs(v storage.View) (held []string) {
 	return held
 }
 
-// closedPoolWords names a pool that is closed to new clients, and says for how many minutes.
-func closedPoolWords(v storage.View, p *config.CompiledPool) string {
+// describeClosedPool names a pool that is closed to new clients, and says for how many minutes.
+func describeClosedPool(v storage.View, p *config.CompiledPool) string {
 	words := p.Range.First.String() + "-" + p.Range.Last.String()
 	words += " " + storage.DescribeWait(v.Clock(), v.ClosedUntil(p))
 	if v.IsSlow(p) {

@@ -36,9 +36,9 @@ func (s *Service) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv
 		return s.Activity.Report(req.GetSince()), nil
 	case peerv1.ReportRequest_NOTES:
 		if len(req.GetNotes()) > 0 {
-			defer s.Finder.Reconsider()
+			defer s.Evaluator.Reconsider()
 		}
-		return s.Finder.Memory.Report(req)
+		return s.Evaluator.Memory.Report(req)
 	case peerv1.ReportRequest_EXAMINATION:
 		resp, err = s.ExamineNode(ctx, nil)
 	case peerv1.ReportRequest_TRAFFIC:
@@ -46,7 +46,7 @@ func (s *Service) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv
 	case peerv1.ReportRequest_FOREIGN_SERVERS:
 		resp, err = s.ListForeignServers(ctx, nil)
 	case peerv1.ReportRequest_BOOT_FETCHES:
-		resp = &adminv1.Device{BootFetches: s.Finder.BootFetches(req.GetAddresses())}
+		resp = &adminv1.Device{BootFetches: s.Evaluator.BootFetches(req.GetAddresses())}
 	default:
 		err = status.Error(codes.Unimplemented, "unknown kind of report")
 	}

@@ -26,14 +26,14 @@ import (
 func (s *Service) ListRelays(_ context.Context, req *adminv1.ListRelaysRequest,
 ) (*adminv1.ListRelaysResponse, error) {
 	st := s.Cluster.Status()
-	o := s.Finder.Outlook(&st, alarms.FreshForOperators)
+	o := s.Evaluator.Outlook(&st, alarms.FreshForOperators)
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	var conf *config.Compiled
 	s.Cluster.Read(func(v storage.View) { conf = v.Config() })
 	var all []*adminv1.Relay
 	for _, g := range o.Segments {
 		r := &adminv1.Relay{
-			Addresses: alarms.RelayWords(g), Direct: g.Direct, Subnets: alarms.SubnetsOn(g.Link),
+			Addresses: alarms.FormatRelays(g), Direct: g.Direct, Subnets: alarms.SubnetsOn(g.Link),
 			HeardBy:  o.Names(g.Hear),
 			MissedBy: o.Names(regular &^ g.Hear &^ g.Unproven), Unproven: o.Names(g.Unproven),
 		}
@@ -81,7 +81,7 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 			req.GetAddress())
 	}
 	st := s.Cluster.Status()
-	if !slices.ContainsFunc(s.Finder.Outlook(&st, alarms.FreshForOperators).Segments,
+	if !slices.ContainsFunc(s.Evaluator.Outlook(&st, alarms.FreshForOperators).Segments,
 		func(g *coverage.Segment) bool {
 			return g.HasAgent(relay)
 		}) {
@@ -89,7 +89,7 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 			"not found; dhcpctl relay list shows the relay agents")
 	}
 	if !req.GetValidateOnly() {
-		s.Finder.Sources.Forget(&st, relay)
+		s.Evaluator.Sources.Forget(&st, relay)
 		s.NoteChange(ctx, "relay agent "+relay.String(), "forget")
 	}
 	return &adminv1.ForgetRelayResponse{}, nil
@@ -98,12 +98,12 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 // TakeOver continues the cluster with half of its voters.
 func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 ) (*adminv1.TakeOverResponse, error) {
-	if s.Continue == nil {
+	if s.TakeOverFunc == nil {
 		return nil, fmt.Errorf("%w: this node cannot take over", storage.ErrRefused)
 	}
 	ctx, cancel := context.WithTimeout(ctx, membershipTime)
 	defer cancel()
-	c, err := s.Continue(ctx, redundancy.Wish{
+	c, err := s.TakeOverFunc(ctx, redundancy.TakeOverRequest{
 		ValidateOnly: req.GetValidateOnly(), ClosePools: req.GetClosePools(), AfterRestart: req.GetAfterRestart(),
 	})
 	if err != nil {
@@ -119,9 +119,9 @@ func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 }
 
 // canTakeOver reports whether the quorum is lost, and the running members could continue alone.
-func canTakeOver(st *api.ClusterStatus) bool {
+func canTakeOver(st *membership.Status) bool {
 	_, refusal := redundancy.SiteOf(st.Members).TakeOver()
-	halted := func(m api.MemberStatus) bool { return m.Node.ID == st.Self && m.Halted }
+	halted := func(m membership.Member) bool { return m.Node.ID == st.Self && m.Halted }
 	return st.LossesBearable < 0 && refusal == "" && !slices.ContainsFunc(st.Members, halted)
 }
 
@@ -133,7 +133,7 @@ func (s *Service) warningsOfLoss(name string, removed bool) (warnings []string) 
 		return nil // The change itself reports that.
 	}
 	st := s.Cluster.Status()
-	o := s.Finder.Outlook(&st, alarms.FreshForOperators)
+	o := s.Evaluator.Outlook(&st, alarms.FreshForOperators)
 	i := o.Index(storage.NodeID(n.GetId()))
 	if i < 0 || !o.Quorate {
 		return nil

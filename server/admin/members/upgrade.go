@@ -10,6 +10,7 @@ import (
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // levelSupport summarises the feature levels that the members support.
@@ -19,7 +20,7 @@ type levelSupport struct {
 	behind string // the members that do not support most, with their releases
 }
 
-func levelSupportOf(st api.ClusterStatus) levelSupport {
+func levelSupportOf(st membership.Status) levelSupport {
 	nodes := alarms.NodesOf(st)
 	if len(nodes) == 0 {
 		return levelSupport{}

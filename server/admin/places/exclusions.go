@@ -56,7 +56,8 @@ func (r *Reserved) Warnings(conf *config.Compiled) []string {
 		first = append(first, fmt.Sprint(count-namedMax, " more"))
 	}
 	return []string{fmt.Sprintf("%s %s excluded from the pools, but a reservation still applies: make sure "+
-		"that no other device was given %s by hand", humanize.List(first, "and"), humanize.Plural(count, "is", "are"),
+		"that no other device was given %s by hand", humanize.List(first, "and"),
+		humanize.Plural(count, "is", "are"),
 		humanize.Plural(count, "it", "them"))}
 }
 

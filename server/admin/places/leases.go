@@ -33,10 +33,10 @@ func Holder(ctx context.Context, b api.Backend, conf *config.Compiled, r *config
 	if !ok || known && own.StatusAt(now) == lease.Bound {
 		return &own, known
 	}
-	var clues lease.Signatures
-	addClues(&clues, r)
+	var signatures lease.Signatures
+	addSignatures(&signatures, r)
 	var only *lease.Lease
-	for l := range leasesOn(ctx, b, sub.Link, &clues) {
+	for l := range leasesOn(ctx, b, sub.Link, &signatures) {
 		switch {
 		case l.StatusAt(now) != lease.Bound || !olddevice.Lists(conf, r, &l):
 		case only == nil:
@@ -63,28 +63,29 @@ func leaseOf(b api.Backend, r *config.Reservation) (l lease.Lease, now lease.Ins
 	return l, now
 }
 
-// addClues adds clues, of which each lease at the place of r has one.
-func addClues(clues *lease.Signatures, r *config.Reservation) {
+// addSignatures adds signatures, of which each lease at the place of r has one.
+func addSignatures(signatures *lease.Signatures, r *config.Reservation) {
 	values := r.CircuitID
 	if len(values) == 0 {
 		values = r.RemoteID
 	}
 	if len(values) == 0 {
-		clues.Add(0)
+		signatures.Add(0)
 	}
 	for _, v := range values {
-		clues.Add(lease.TextSignature(string(v)))
+		signatures.Add(lease.TextSignature(string(v)))
 	}
 }
 
-// leasesOn returns the leases that fit clues, on link or, if link is nil, on all links.
-func leasesOn(ctx context.Context, b api.Backend, link *config.Link, clues *lease.Signatures) iter.Seq[lease.Lease] {
+// leasesOn returns the leases that fit signatures, on link or, if link is nil, on all links.
+func leasesOn(ctx context.Context, b api.Backend, link *config.Link, signatures *lease.Signatures,
+) iter.Seq[lease.Lease] {
 	if link == nil {
-		return b.Sift(ctx, clues, netip.Prefix{}, netip.Addr{})
+		return b.Sift(ctx, signatures, netip.Prefix{}, netip.Addr{})
 	}
 	return func(yield func(lease.Lease) bool) {
 		for _, sub := range link.Subnets {
-			for l := range b.Sift(ctx, clues, sub.Prefix, netip.Addr{}) {
+			for l := range b.Sift(ctx, signatures, sub.Prefix, netip.Addr{}) {
 				if !yield(l) {
 					return
 				}

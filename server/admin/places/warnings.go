@@ -62,16 +62,16 @@ func (s *leaseSet) add(l *lease.Lease) {
 
 // String names the first devices.
 func (s *leaseSet) String() string {
-	words := humanize.Each(s.first, func(l lease.Lease) string { return deviceWords(&l) })
+	words := humanize.Each(s.first, func(l lease.Lease) string { return describeDevice(&l) })
 	if more := len(s.devices) - len(words); more > 0 {
 		words = append(words, fmt.Sprint(more, " more"))
 	}
 	return humanize.List(words, "and")
 }
 
-func deviceWords(l *lease.Lease) string {
-	return fmt.Sprintf("%s (%s)", cmp.Or(lease.HardwareWords([]byte(l.CHAddr)), l.Client.String()),
-		lease.UnitWords(l.Addr, l.Bits))
+func describeDevice(l *lease.Lease) string {
+	return fmt.Sprintf("%s (%s)", cmp.Or(lease.FormatHardware([]byte(l.CHAddr)), l.Client.String()),
+		lease.FormatUnit(l.Addr, l.Bits))
 }
 
 // Add notes that now replaces was. Either may be nil. subnet is the subnet of now, and is invalid for a
@@ -150,16 +150,16 @@ func (c *Check) PlaceWarnings(ctx context.Context, b api.Backend, conf *config.C
 func (c *Check) findDevices(ctx context.Context, b api.Backend, conf *config.Compiled, link *config.Link,
 	list []*place,
 ) {
-	var clues lease.Signatures
+	var signatures lease.Signatures
 	byIdentity := map[string]*place{}
 	for _, p := range list {
-		addClues(&clues, p.Reservation)
+		addSignatures(&signatures, p.Reservation)
 		for _, id := range p.Identities() {
 			byIdentity[id] = p
 		}
 	}
 	now := b.Clock()
-	for l := range leasesOn(ctx, b, link, &clues) {
+	for l := range leasesOn(ctx, b, link, &signatures) {
 		for _, id := range identitiesOf(placeIn(l.RelayInfo)) {
 			p := byIdentity[id]
 			if p == nil || deviceOf(&l) == deviceOf(&p.holder) {
@@ -212,7 +212,7 @@ func (c *Check) overrules(conf *config.Compiled, p *place, l *lease.Lease) bool 
 // otherDevices warns of the other devices at p. A single device is the intended one, unless the holder of the
 // reserved address is there too.
 func (p *place) otherDevices(conf *config.Compiled) (out []string) {
-	name := placeWords(p.Reservation)
+	name := describePlace(p.Reservation)
 	if n := len(p.running.devices); n > 1 || n == 1 && olddevice.Lists(conf, p.Reservation, &p.holder) {
 		out = append(out, fmt.Sprintf("%s also matches the running %s of %v, so it may be a VLAN or a switch "+
 			"instead of a port: to reserve for one device, use its hardware address", name,
@@ -291,14 +291,14 @@ func (p *place) otherPath(conf *config.Compiled, heard map[string][]*api.LastMes
 			there := config.FromRecord(&reservation.Record{Place: other.place})
 			return []string{fmt.Sprintf("%s was also seen at %s, where the reservation does not apply: if two "+
 				"switches relay for the device, list the values of both switches in the reservation",
-				deviceWords(l), placeWords(there))}
+				describeDevice(l), describePlace(there))}
 		}
 	}
 	return nil
 }
 
-// placeWords returns the place of r as it can be typed.
-func placeWords(r *config.Reservation) string {
+// describePlace returns the place of r as it can be typed.
+func describePlace(r *config.Reservation) string {
 	var words []string
 	add := func(by config.Identifier, values [][]byte) {
 		for _, v := range values {

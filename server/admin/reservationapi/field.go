@@ -2,10 +2,10 @@
 // the console and the Terraform provider get their lists of fields here
 // (design/configuration.md#fields-of-a-reservation).
 //
-//	field.go       the fields, derived from the keys of the configuration
-//	identifier.go  parses the identifiers of a client
-//	message.go     a record or a reservation of the configuration → the API's message
-//	home.go        whether a reservation becomes a record or a part of the configuration file
+//	field.go         the fields, derived from the keys of the configuration
+//	identifier.go    parses the identifiers of a client
+//	message.go       a record or a reservation of the configuration → the API's message
+//	home.go          whether a reservation becomes a record or a part of the configuration file
 //	hostsettings.go  the settings and the user context of a host in Kea's API
 //
 // This package is a codec.

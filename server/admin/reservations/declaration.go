@@ -26,12 +26,13 @@ type deletions struct {
 	api.Deletion
 	req     stating
 	members force.Cluster
-	blocks  []api.Block
+	blocks  []blocked.Block
 }
 
-// checkStatement returns the deletions that req asks for, or the reason why one would be refused. It is
+// checkDeclaration returns the deletions that req asks for, or the reason why one would be refused. It is
 // called before the change, with the blocks of the planned reservations.
-func (s *Service) checkStatement(ctx context.Context, req stating, blocks []api.Block) (*deletions, error) {
+func (s *Service) checkDeclaration(ctx context.Context, req stating, blocks []blocked.Block,
+) (*deletions, error) {
 	if !req.GetOldDeviceGone() && len(req.GetWithoutNodes()) > 0 {
 		return nil, api.ErrField("without_nodes", "applies only together with old_device_gone")
 	}
@@ -70,7 +71,7 @@ func (st *deletions) carryOut(ctx context.Context) (freed *adminv1.FreedAddresse
 		}
 	}
 	for _, k := range st.blocks {
-		k.Cause, k.Wait = api.Booked, pinned.Wait{}
+		k.Cause, k.Wait = blocked.Booked, pinned.Wait{}
 		one := st.Blocked(&k)
 		one.Reason, one.Remedy = "", ""
 		freed.Addresses = append(freed.Addresses, one)
@@ -92,12 +93,12 @@ func (st *deletions) deleteLeases(ctx context.Context) error {
 	if err := st.awaitConfirmedWaits(ctx); err != nil {
 		return err
 	}
-	var finder api.Blocks
+	var finder blocked.Finder
 	var blocking []lease.Lease
 	planned := st.blocks
 	st.blocks = nil
 	for _, was := range planned {
-		var k api.Block
+		var k blocked.Block
 		st.Read(func(v storage.View) { k = finder.At(v, was.Addr, was.Asker) })
 		if k.Deletable() && k.Lease.Machine() == was.Lease.Machine() {
 			st.blocks = append(st.blocks, k)
@@ -131,7 +132,7 @@ func (t tolerant) Propose(ctx context.Context, c storage.Command) (storage.Resul
 // of without-quorum that the change has begun. A deletion ends only confirmed waits.
 func (st *deletions) awaitConfirmedWaits(ctx context.Context) error {
 	const pause = 100 * time.Millisecond
-	isOpen := func(k api.Block) (open bool) {
+	isOpen := func(k blocked.Block) (open bool) {
 		st.Read(func(v storage.View) {
 			open = slices.ContainsFunc(v.Waits().At(k.Addr), func(w pinned.Wait) bool { return w.Open() })
 		})

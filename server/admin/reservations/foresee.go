@@ -15,6 +15,7 @@ import (
 	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
 	"port67/storage/reservation"
+	"port67/storage/reservation/blocked"
 )
 
 // transition is a reservation before and after a call.
@@ -30,7 +31,7 @@ type transition struct {
 // called before the change. A rehearsal of the whole site would take too long for each reservation.
 func (s *Service) foresee(ctx context.Context, c transition) (warnings []string) {
 	var own lease.Lease
-	var block api.Block
+	var block blocked.Block
 	var ended lease.Seconds
 	effects := s.effectsOf(c)
 	s.Cluster.Read(func(v storage.View) {
@@ -42,7 +43,7 @@ func (s *Service) foresee(ctx context.Context, c transition) (warnings []string)
 		if c.now == nil {
 			return
 		}
-		block = new(api.Blocks).Of(v, c.now)
+		block = new(blocked.Finder).Of(v, c.now)
 		warnings = c.strayRouters(v.Config())
 	})
 	warnings = append(warnings, s.placeWarnings(ctx, c)...)
@@ -50,16 +51,16 @@ func (s *Service) foresee(ctx context.Context, c transition) (warnings []string)
 		if c.was != nil && c.was.Address == block.Addr {
 			ended = 0
 		}
-		block = api.Block{}
+		block = blocked.Block{}
 	}
 	if own.Addr.IsValid() && c.now != nil && c.now.Address.IsValid() && c.now.Address != own.Addr {
 		when := "when it restarts, or by the end of its lease"
-		if block.Cause != api.NotBlocked {
+		if block.Cause != blocked.No {
 			when = "only when that address is free"
 		} else if s.level() < feature.ReservedMoves {
 			when = "by the end of its booking"
 		}
-		warnings = append(warnings, fmt.Sprintf("%s has %v now, and gets %v %s", holderWords(&own),
+		warnings = append(warnings, fmt.Sprintf("%s has %v now, and gets %v %s", describeHolder(&own),
 			own.Addr, c.now.Address, when))
 	}
 	if c.was == nil && c.now.Hostname != "" {
@@ -70,14 +71,14 @@ func (s *Service) foresee(ctx context.Context, c transition) (warnings []string)
 		warnings = append(warnings, s.WaitWarnings(map[netip.Addr]lease.Seconds{c.was.Address: ended})...)
 		if own.Addr.IsValid() && !block.Deletable() && c.now != nil && c.now.Address == own.Addr {
 			warnings = append(warnings, fmt.Sprintf("until then, %s gets only the rest of its booking, because a "+
-				"node may still serve the identifier that you remove", holderWords(&own)))
+				"node may still serve the identifier that you remove", describeHolder(&own)))
 		}
 	} else if block.Wait.Until > 0 && !c.gone {
 		warnings = append(warnings, s.WaitReason(&block))
 	}
 	for _, a := range slices.SortedFunc(maps.Keys(effects.Waits), netip.Addr.Compare) {
 		warnings = append(warnings, fmt.Sprintf("this client has so far matched the reservation of %v, so another "+
-			"device can get that address only %s", a, s.WaitWords(effects.Waits[a])))
+			"device can get that address only %s", a, s.DescribeWait(effects.Waits[a])))
 	}
 	return append(warnings, s.SeparationWarnings(effects.Separated)...)
 }
@@ -109,7 +110,7 @@ func (s *Service) effectsOf(c transition) (e api.Effects) {
 
 // waitWarnings names the addresses that wait, or whose clients are separated, if a table is applied.
 func (p *sheetPlan) waitWarnings() []string {
-	if p.conf == nil || !p.conf.Config.ServesAlone() {
+	if p.conf == nil || !p.conf.Config.ServesWithoutQuorum() {
 		return nil
 	}
 	var e api.Effects
@@ -164,7 +165,7 @@ func running(v storage.View, a netip.Addr) lease.Lease {
 	return lease.Lease{}
 }
 
-func holderWords(l *lease.Lease) string {
+func describeHolder(l *lease.Lease) string {
 	if l.CHAddr != "" {
 		return config.FormatHardware([]byte(l.CHAddr))
 	}

@@ -113,7 +113,7 @@ func (s *Service) carryOut(ctx context.Context, p *sheetPlan, req *adminv1.Impor
 		return nil, err
 	}
 	stated, blocks := p.blocks(req.GetOldDeviceGone())
-	st, err := s.checkStatement(ctx, req, stated)
+	st, err := s.checkDeclaration(ctx, req, stated)
 	if err != nil {
 		return nil, err
 	}

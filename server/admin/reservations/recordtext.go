@@ -69,7 +69,7 @@ func recordsSubject(conf *config.Config, book *reservation.Book, changes []stora
 
 // displayName returns a readable name for a reservation.
 func displayName(r *reservation.Record) string {
-	return cmp.Or(r.Hostname, r.Name, clientWords(reservationapi.Message(r)), "nobody")
+	return cmp.Or(r.Hostname, r.Name, describeClient(reservationapi.Message(r)), "nobody")
 }
 
 // shortened truncates a name to namedLen bytes.
@@ -123,8 +123,8 @@ func (s *Service) conf() *config.Config {
 	return nil
 }
 
-// clientWords returns the client identifiers of a reservation as text.
-func clientWords(r *adminv1.Reservation) string {
+// describeClient returns the client identifiers of a reservation as text.
+func describeClient(r *adminv1.Reservation) string {
 	return strings.Join(slices.Concat(r.GetHardware(), r.GetClientId(), r.GetCircuitId(), r.GetRemoteId(),
 		r.GetRelayId()), " ")
 }
@@ -143,7 +143,7 @@ func differing(was, is *adminv1.Reservation) (out []string) {
 		words := func(r *adminv1.Reservation) string {
 			switch {
 			case name == "client":
-				return clientWords(r)
+				return describeClient(r)
 			case f.Kind == reservationapi.Switch:
 				return fmt.Sprint(len(f.Values(r)) > 0)
 			}

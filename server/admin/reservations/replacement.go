@@ -13,6 +13,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation/blocked"
 	"port67/storage/reservation/olddevice"
 )
 
@@ -20,7 +21,7 @@ import (
 func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateReservationRequest,
 ) (*adminv1.CreateReservationResponse, error) {
 	create := s.create
-	var blocks []api.Block
+	var blocks []blocked.Block
 	if req.GetOldDeviceGone() {
 		create = s.createOnce
 		dry := proto.CloneOf(req)
@@ -37,7 +38,7 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 			blocks = append(blocks, added.block)
 		}
 	}
-	st, err := s.checkStatement(ctx, req, blocks)
+	st, err := s.checkDeclaration(ctx, req, blocks)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +94,7 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 	if err != nil {
 		return nil, err
 	}
-	st, err := s.checkStatement(ctx, req, blocks)
+	st, err := s.checkDeclaration(ctx, req, blocks)
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +178,7 @@ func (s *Service) lookUp(ctx context.Context, key, subnet string) (*adminv1.Rese
 }
 
 // blockOf says what blocks the address of r. With asksNodes, the device's last message counts too.
-func (s *Service) blockOf(ctx context.Context, r *adminv1.Reservation, asksNodes bool) (k api.Block) {
+func (s *Service) blockOf(ctx context.Context, r *adminv1.Reservation, asksNodes bool) (k blocked.Block) {
 	if r.GetAddress() == "" {
 		return k
 	}
@@ -185,9 +186,9 @@ func (s *Service) blockOf(ctx context.Context, r *adminv1.Reservation, asksNodes
 	if err != nil {
 		return k
 	}
-	var finder api.Blocks
+	var finder blocked.Finder
 	s.Cluster.Read(func(v storage.View) { k = finder.Of(v, &e.Reservation) })
-	if asksNodes && k.Own && k.Cause == api.NotBlocked {
+	if asksNodes && k.Own && k.Cause == blocked.No {
 		heard := s.refusedSystem(ctx, &e.Reservation)
 		s.Cluster.Read(func(v storage.View) { k = finder.Of(v, &e.Reservation, heard...) })
 	}
@@ -222,23 +223,23 @@ func (s *Service) refusedSystem(ctx context.Context, r *config.Reservation) (hea
 // noteBlock sets the field blocked of r, a result of st, and returns the warning about it. r may be nil.
 func (s *Service) noteBlock(ctx context.Context, st *deletions, r *adminv1.Reservation) []string {
 	k := s.blockOf(ctx, r, false)
-	covered := slices.ContainsFunc(st.blocks, func(o api.Block) bool { return o.Addr == k.Addr })
-	if k.Cause == api.NotBlocked || covered && st.req.GetValidateOnly() {
+	covered := slices.ContainsFunc(st.blocks, func(o blocked.Block) bool { return o.Addr == k.Addr })
+	if k.Cause == blocked.No || covered && st.req.GetValidateOnly() {
 		return nil
 	}
 	return s.markBlock(st.req, r, &k)
 }
 
 // markBlock is noteBlock for a known block.
-func (s *Service) markBlock(req stating, r *adminv1.Reservation, k *api.Block) []string {
+func (s *Service) markBlock(req stating, r *adminv1.Reservation, k *blocked.Block) []string {
 	r.Blocked = s.Blocked(k)
-	words := api.BlockedWords(r.GetBlocked())
+	words := api.DescribeBlocked(r.GetBlocked())
 	switch cause := r.GetBlocked().GetCause(); {
-	case cause == api.BeingFreed && !k.Bound,
-		cause == api.Waiting && !req.GetOldDeviceGone(): // foresee names the waits.
+	case cause == blocked.BeingFreed && !k.Bound,
+		cause == blocked.Waiting && !req.GetOldDeviceGone(): // foresee names the waits.
 		return nil
 	case k.Bound && !k.Own && !k.Unproven:
-		words = fmt.Sprintf("%s has a lease for %v, and will lose it; %s", holderWords(&k.Lease), k.Addr, words)
+		words = fmt.Sprintf("%s has a lease for %v, and will lose it; %s", describeHolder(&k.Lease), k.Addr, words)
 	}
 	return []string{words}
 }

@@ -30,7 +30,8 @@ func (s *Service) setSettings(ctx context.Context, r *config.Reservation, settin
 	if settings == "" {
 		return nil
 	}
-	if settings == reservationapi.NoSettings && reservationapi.EncodeSettings(r) == reservationapi.EncodeSettings(&config.Reservation{}) {
+	if settings == reservationapi.NoSettings &&
+		reservationapi.EncodeSettings(r) == reservationapi.EncodeSettings(&config.Reservation{}) {
 		return nil // Nothing changes, so the account does not matter.
 	}
 	if err := api.Allowed(ctx, netip.Prefix{}); err != nil {
@@ -69,7 +70,8 @@ func whySettingsInFile(r *config.Reservation, subnet netip.Prefix) string {
 	stored := reservation.Record{Subnet: subnet}
 	r.Store(&stored)
 	back := config.FromRecord(&stored)
-	if len(r.UserContext) > userContextMax || reservationapi.EncodeSettings(back) != reservationapi.EncodeSettings(r) {
+	if len(r.UserContext) > userContextMax ||
+		reservationapi.EncodeSettings(back) != reservationapi.EncodeSettings(r) {
 		return "only the file supports its settings"
 	}
 	return ""

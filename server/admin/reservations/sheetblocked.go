@@ -12,6 +12,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/reservation"
+	"port67/storage/reservation/blocked"
 	"port67/storage/reservation/olddevice"
 )
 
@@ -29,10 +30,10 @@ func (s *Service) waitingDevices(source string) []string {
 
 // blockLines describes the first blocks. named adds the names of the stored records, which in a preview
 // are still those of the old devices.
-func (s *Service) blockLines(blocks []api.Block, named bool) (lines []string) {
+func (s *Service) blockLines(blocks []blocked.Block, named bool) (lines []string) {
 	_, book := s.inForce()
 	for _, k := range blocks[:min(len(blocks), problemsNoted)] {
-		line := api.BlockedWords(s.Blocked(&k))
+		line := api.DescribeBlocked(s.Blocked(&k))
 		if r, _ := book.At(k.Addr); named && r.Name+r.Hostname != "" {
 			line = cmp.Or(oneLine(r.Name, problemLen), r.Hostname) + ": " + line
 		}
@@ -47,9 +48,9 @@ func (s *Service) blockLines(blocks []api.Block, named bool) (lines []string) {
 // applies reports whether the reservation of a row is in force after the import.
 func (r *sheetRow) applies() bool { return !r.waits && r.result != refused && !r.removes() }
 
-// statementOf returns the statement about the old device of a row.
-func (p *sheetPlan) statementOf(r *sheetRow) olddevice.Statement {
-	return olddevice.Statement{
+// declarationOf returns the statement about the old device of a row.
+func (p *sheetPlan) declarationOf(r *sheetRow) olddevice.Declaration {
+	return olddevice.Declaration{
 		Form: olddevice.ByRow,
 		Was:  config.FromRecord(p.oldOf(r)),
 		Now:  config.FromRecord(r.planned()),
@@ -59,25 +60,25 @@ func (p *sheetPlan) statementOf(r *sheetRow) olddevice.Statement {
 // replacesDevices reports whether some row takes an identifier out of a reservation.
 func (p *sheetPlan) replacesDevices() bool {
 	return slices.ContainsFunc(p.rows, func(r *sheetRow) bool {
-		return r.applies() && r.result != unchanged && p.statementOf(r).Replaces()
+		return r.applies() && r.result != unchanged && p.declarationOf(r).Replaces()
 	})
 }
 
 // blocks returns what keeps the devices of the rows from their addresses after the import. stated are the
 // blocks that the statement covers, if gone is set.
-func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
-	var finder api.Blocks
+func (p *sheetPlan) blocks(gone bool) (stated, others []blocked.Block) {
+	var finder blocked.Finder
 	var own config.Reservation
 	replaces := gone && p.replacesDevices()
-	covers := func(v storage.View, r *sheetRow, k *api.Block) bool {
-		s := p.statementOf(r)
+	covers := func(v storage.View, r *sheetRow, k *blocked.Block) bool {
+		s := p.declarationOf(r)
 		s.AmongReplacements = replaces
 		return k.CoveredBy(v, s)
 	}
 	for rows := range slices.Chunk(p.rows, api.CountedAtOnce) {
 		p.backend.Cluster.Read(func(v storage.View) {
 			for _, r := range rows {
-				var k api.Block
+				var k blocked.Block
 				switch {
 				case !r.applies():
 				case r.record == "": // The reservation is in the configuration file.
@@ -91,7 +92,7 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
 				case gone && k.Deletable() && r.result != unchanged && covers(v, r, &k):
 					stated = append(stated, k)
 				case k.Unproven && r.result == unchanged && !gone: // As in a list of the reservations.
-				case k.Cause != api.NotBlocked:
+				case k.Cause != blocked.No:
 					others = append(others, k)
 				}
 			}
@@ -101,7 +102,7 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
 }
 
 // noteBlocks adds the blocks to resp.
-func (s *Service) noteBlocks(req stating, resp *adminv1.ImportReservationsResponse, blocks []api.Block) {
+func (s *Service) noteBlocks(req stating, resp *adminv1.ImportReservationsResponse, blocks []blocked.Block) {
 	for _, k := range blocks[:min(len(blocks), problemsMax)] {
 		resp.Blocked = append(resp.Blocked, s.Blocked(&k))
 	}

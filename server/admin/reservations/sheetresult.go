@@ -153,7 +153,8 @@ func (p *sheetPlan) changesTo(old, now *reservation.Record) []*adminv1.FieldChan
 	for key, was := range before.GetLabels() { // The logs of jobs would keep a secret.
 		switch is, stays := after.GetLabels()[key]; {
 		case is == was:
-		case !stays && len(key) <= devicetable.HeadingMax && devicetable.IsSecret(key), devicetable.WithoutPasswords(was) != was:
+		case !stays && len(key) <= devicetable.HeadingMax && devicetable.IsSecret(key),
+			devicetable.WithoutPasswords(was) != was:
 			before.Labels[key] = "…"
 		}
 	}

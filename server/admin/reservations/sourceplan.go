@@ -180,7 +180,8 @@ func (p *sheetPlan) hasColumn(label string) bool {
 	if p.labels == nil {
 		p.labels = make(map[string]bool)
 		for _, c := range p.table.Columns {
-			if p.labels[c.Label] = true; devicetable.Describe(c).GetSecret() { // A stored secret goes without a question.
+			if p.labels[c.Label] = true; devicetable.Describe(c).GetSecret() {
+				// A stored secret goes without a question.
 				p.labels[c.Name] = true
 			}
 		}
@@ -284,7 +285,8 @@ const remarkMark = "note: "
 
 // oneLine returns text from outside as one line of at most that many bytes.
 func oneLine(words string, most int) string {
-	return devicetable.Clean(strings.Join(strings.Fields(strings.ToValidUTF8(words[:min(len(words), most)], "")), " "))
+	return devicetable.Clean(strings.Join(strings.Fields(strings.ToValidUTF8(words[:min(len(words), most)],
+		"")), " "))
 }
 
 func (p *sheetPlan) whyUnclear() string {

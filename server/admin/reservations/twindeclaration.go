@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/reservation/blocked"
 	"port67/storage/reservation/olddevice"
 )
 
@@ -45,8 +45,8 @@ func formOf(req *adminv1.UpdateReservationRequest, byAddress bool) olddevice.For
 
 // claim is a statement about one reservation, and the block of its address.
 type claim struct {
-	olddevice.Statement
-	block api.Block
+	olddevice.Declaration
+	block blocked.Block
 }
 
 // claimOf returns the claim of one step of an update.
@@ -82,7 +82,7 @@ func (s *Service) claimBetween(ctx context.Context, stored, planned *adminv1.Res
 
 // frees reports whether the statement of c covers its block.
 func (s *Service) frees(c *claim) (covered bool) {
-	s.Cluster.Read(func(v storage.View) { covered = c.block.CoveredBy(v, c.Statement) })
+	s.Cluster.Read(func(v storage.View) { covered = c.block.CoveredBy(v, c.Declaration) })
 	return covered
 }
 
@@ -90,7 +90,7 @@ func (s *Service) frees(c *claim) (covered bool) {
 // other IP version if the statement does not cover it.
 func (s *Service) statedBlocks(ctx context.Context, req *adminv1.UpdateReservationRequest,
 	steps []*adminv1.UpdateReservationRequest, byAddress bool,
-) (blocks []api.Block, spared api.Block, err error) {
+) (blocks []blocked.Block, spared blocked.Block, err error) {
 	if !req.GetOldDeviceGone() {
 		return nil, spared, nil
 	}
@@ -109,8 +109,8 @@ func (s *Service) statedBlocks(ctx context.Context, req *adminv1.UpdateReservati
 	if err != nil {
 		return nil, spared, err
 	}
-	twin.First = &named.Statement
-	if named.block.Cause != api.NotBlocked {
+	twin.First = &named.Declaration
+	if named.block.Cause != blocked.No {
 		twin.Blocker = &named.block.Lease
 	}
 	if !s.frees(&twin) {

@@ -221,7 +221,7 @@ func settings6Of(e *config.Effective) *adminv1.EffectiveSettings {
 	out.Options = api.Options6Of(e.Options6.Options)
 	names := func(codes []uint16) (names []string) {
 		for _, code := range codes {
-			name, _ := config.Option6{Code: code}.Words()
+			name, _ := config.Option6{Code: code}.Describe()
 			names = append(names, name)
 		}
 		return names

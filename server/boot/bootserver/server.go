@@ -71,8 +71,8 @@ type Options struct {
 	Read    func(func(storage.View))
 	// InTouch reports whether the state is current.
 	InTouch func() bool
-	// Alone returns the reservations that the node serves without a quorum, or nil. It may be nil.
-	Alone func() *noquorum.Copy
+	// NoQuorumCopy returns the reservations that the node serves without a quorum, or nil. It may be nil.
+	NoQuorumCopy func() *noquorum.Copy
 	// Count is called for each request that has ended.
 	Count func(protocol, result string)
 	// Opened is told why the ports cannot be opened, or nil. It may be nil.
@@ -103,9 +103,9 @@ func New(opt Options) *Server {
 	opt.Log = ratelog.Limit(opt.Log, slog.LevelWarn)
 	return &Server{opt: opt, running: map[netip.Addr]int{}, decide: func(q boot.Request) (a boot.Answer) {
 		q.Outdated, q.Folder = !opt.InTouch(), opt.Folder
-		if opt.Alone != nil {
-			if c := opt.Alone(); c != nil && c.Serves(q.From) {
-				return boot.Alone(c.View(), q)
+		if opt.NoQuorumCopy != nil {
+			if c := opt.NoQuorumCopy(); c != nil && c.Serves(q.From) {
+				return boot.WithoutQuorum(c.View(), q)
 			}
 		}
 		opt.Read(func(v storage.View) { a = boot.Decide(v, q) })

@@ -29,10 +29,10 @@ func words(d *option.Definitions) []cel.EnvOption {
 				return types.Bool(p.(packetValue).member(string(name.(types.String))))
 			}))),
 	}
-	out = append(out, packetWords(d)...)
-	out = append(out, packet6Words()...)
-	out = append(out, relayWords()...)
-	return append(out, octetWords()...)
+	out = append(out, packetFunctions(d)...)
+	out = append(out, packet6Functions()...)
+	out = append(out, relayFunctions()...)
+	return append(out, octetFunctions()...)
 }
 
 // expandMember expands member("NAME") into a method call on pkt.
@@ -51,8 +51,8 @@ func literal(e ast.Expr) ref.Val {
 	return nil
 }
 
-// packetWords declares the functions of pkt.
-func packetWords(d *option.Definitions) []cel.EnvOption {
+// packetFunctions declares the functions of pkt.
+func packetFunctions(d *option.Definitions) []cel.EnvOption {
 	// ofOption declares a function whose argument is an option name or code.
 	ofOption := func(name string, result *cel.Type, f func(packetValue, option.Def) ref.Val,
 	) cel.EnvOption {
@@ -127,8 +127,8 @@ func octet(v ref.Val) (uint8, bool) {
 	return uint8(n), ok && n >= 0 && n <= 255
 }
 
-// relayWords declares the functions of relay.
-func relayWords() []cel.EnvOption {
+// relayFunctions declares the functions of relay.
+func relayFunctions() []cel.EnvOption {
 	args := []*cel.Type{relayType, cel.IntType}
 	get := func(r, code ref.Val) ([]byte, bool) {
 		n, ok := octet(code)
@@ -151,8 +151,8 @@ func relayWords() []cel.EnvOption {
 	}
 }
 
-// octetWords declares the functions on octets and strings.
-func octetWords() []cel.EnvOption {
+// octetFunctions declares the functions on octets and strings.
+func octetFunctions() []cel.EnvOption {
 	ofBytes := func(name string, result *cel.Type, f func([]byte) ref.Val) cel.EnvOption {
 		return cel.Function(name, cel.Overload(name+"_bytes", []*cel.Type{cel.BytesType}, result,
 			cel.UnaryBinding(func(v ref.Val) ref.Val { return f(v.(types.Bytes)) })))

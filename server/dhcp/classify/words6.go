@@ -114,8 +114,8 @@ type field6 struct {
 	of   func(any) ref.Val
 }
 
-// packet6Words declares the functions of pkt6 and of its relay agents.
-func packet6Words() []cel.EnvOption {
+// packet6Functions declares the functions of pkt6 and of its relay agents.
+func packet6Functions() []cel.EnvOption {
 	return []cel.EnvOption{
 		cel.Variable("pkt6", packet6Type),
 		cel.Function("relay", cel.MemberOverload("pkt6_relay", []*cel.Type{packet6Type, cel.IntType}, relay6Type,
@@ -148,7 +148,7 @@ func packet6Words() []cel.EnvOption {
 			b, _ := options.get(def.Code)
 			return subOf(b[min(inFront(def.Code), len(b)):], code)
 		}),
-		vendor6Words(),
+		vendor6Function(),
 		cel.Function("vendor_class",
 			cel.MemberOverload("pkt6_vendor_class", []*cel.Type{packet6Type, cel.IntType}, cel.BytesType,
 				cel.BinaryBinding(func(v, enterprise ref.Val) ref.Val {
@@ -209,8 +209,8 @@ func inFront(code uint16) int {
 	return 0
 }
 
-// vendor6Words declares the function vendor, which returns a vendor option.
-func vendor6Words() cel.EnvOption {
+// vendor6Function declares the function vendor, which returns a vendor option.
+func vendor6Function() cel.EnvOption {
 	bind := cel.FunctionBinding(func(args ...ref.Val) ref.Val {
 		b, _ := ofEnterprise(args[0], optVendorInfo6, args[1])
 		return subOf(b, args[2])

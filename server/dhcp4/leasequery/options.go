@@ -137,7 +137,7 @@ func (b *builder) remaining(code uint8) []byte {
 	if e == nil || left == lease.Infinite {
 		return nil
 	}
-	t1, t2 := dhcp.Timers(f.Told, e, dhcp.ShareOf(f.Client, e.TimerSpread))
+	t1, t2 := dhcp.Timers(f.AckedTime, e, dhcp.ShareOf(f.Client, e.TimerSpread))
 	timer := t1
 	if code == optT2 {
 		timer = t2

@@ -186,7 +186,7 @@ func TestAnswer_AmongEndedLeases(t *testing.T) {
 	for range foundMax {
 		a = a.Next()
 		former := storage.Client{Key: lease.ClientIDKey(a.AsSlice()), RelayInfo: modem}
-		w.must(storage.TakeLease{Client: former, Addr: a, Left: 60, Told: 60})
+		w.must(storage.TakeLease{Client: former, Addr: a, Left: 60, AckedTime: 60})
 	}
 	w.pass(100_000)
 	w.bind(client(1, "", modem), "10.68.0.10")

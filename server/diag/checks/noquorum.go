@@ -11,7 +11,7 @@ import (
 // checkPowerCut suggests without-quorum for the IPv4 subnets that have only reservations, and states its
 // limit where it is on. Nothing is wrong either way, so the verdict is OK. A single node is its own quorum.
 func checkPowerCut(f *Facts, r *Report) {
-	if len(f.Status.GetNodes()) < 2 || f.Status.GetLevel() < feature.Alone {
+	if len(f.Status.GetNodes()) < 2 || f.Status.GetLevel() < feature.WithoutQuorum {
 		return
 	}
 	var served, waiting []string

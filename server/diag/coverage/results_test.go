@@ -37,7 +37,7 @@ type street struct {
 	closed            []int // the nodes whose firewall drops the messages
 	answered          map[dhcp.Exchange][]int
 	clients           []*client
-	state             *storagetest.Alone
+	state             *storagetest.NoQuorum
 	waiting           [4]*waiting.Table
 }
 

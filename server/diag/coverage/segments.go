@@ -63,7 +63,8 @@ type witnessed struct {
 }
 
 // Segments compares the reports of the members, and returns the segments by link and relay agent.
-func Segments(site *redundancy.Site, c *config.Compiled, reports map[storage.NodeID]*Report) (out []*Segment) {
+func Segments(site *redundancy.Site, c *config.Compiled, reports map[storage.NodeID]*Report,
+) (out []*Segment) {
 	byLink, owners := map[string][]witnessed{}, map[netip.Addr]redundancy.Set{}
 	for i := range site.Members {
 		if r := reports[site.Members[i].Node.ID]; r != nil {

@@ -2,13 +2,13 @@
 // console, and the warnings in the log. Package server makes the decision in a dry run; this package only
 // puts it into sentences.
 //
-//	explain.go  the result of the dry run, and the classes of the client
-//	words.go        the steps that led to the outcome
-//	boot.go         where the fields for network boot come from
-//	template.go     the values for templates, and the templates that are skipped
-//	ipv6.go         the same for DHCPv6
-//	name.go         the client's name in the DNS
-//	options.go      the addresses that were considered, and where the options of the reply come from
+//	explain.go   the result of the dry run, and the classes of the client
+//	words.go     the steps that led to the outcome
+//	boot.go      where the fields for network boot come from
+//	template.go  the values for templates, and the templates that are skipped
+//	ipv6.go      the same for DHCPv6
+//	name.go      the client's name in the DNS
+//	options.go   the addresses that were considered, and where the options of the reply come from
 //
 // This package is pure.
 package explain

@@ -91,7 +91,7 @@ func (x *OfIPv6) Lines() []Line {
 	}
 	for i := range x.Leases {
 		l := &x.Leases[i]
-		add("lease", fmt.Sprintf("%s of %v: %v", lease.UnitWords(l.Addr, l.Bits), l.Client, l.StatusAt(x.Clock)))
+		add("lease", fmt.Sprintf("%s of %v: %v", lease.FormatUnit(l.Addr, l.Bits), l.Client, l.StatusAt(x.Clock)))
 	}
 	add("name", x.Name)
 	add("turn", x.turn(x.Decision.Key))
@@ -99,7 +99,7 @@ func (x *OfIPv6) Lines() []Line {
 		ia := &x.Reply.IAs[i]
 		var parts []string
 		for _, l := range ia.Leases {
-			parts = append(parts, fmt.Sprintf("%s for %s, preferred for %s", lease.UnitWords(l.Addr, l.Bits),
+			parts = append(parts, fmt.Sprintf("%s for %s, preferred for %s", lease.FormatUnit(l.Addr, l.Bits),
 				config.FormatSeconds(lease.Seconds(l.Valid)), config.FormatSeconds(lease.Seconds(l.Preferred))))
 		}
 		if ia.Status.Text != "" {
@@ -145,7 +145,7 @@ func (x *OfIPv6) Lease() (string, lease.Seconds) {
 	for i := range x.Reply.IAs {
 		for _, l := range x.Reply.IAs[i].Leases {
 			if l.Valid > 0 {
-				return lease.UnitWords(l.Addr, l.Bits), lease.Seconds(l.Valid)
+				return lease.FormatUnit(l.Addr, l.Bits), lease.Seconds(l.Valid)
 			}
 		}
 	}

@@ -157,7 +157,7 @@ func (x *Explanation) Options() []OptionLine {
 			}
 		}
 		return OptionLine{
-			Code: code, Name: definitions.Name(code), Value: config.ValueWords(definitions, o),
+			Code: code, Name: definitions.Name(code), Value: config.FormatValue(definitions, o),
 			From: x.optionFrom(levels, code),
 		}
 	}

@@ -103,7 +103,7 @@ func (x *Explanation) Lines() []Line {
 			"until the pool has recovered")
 	}
 	for i := range x.Leases {
-		add("lease", x.leaseWords(&x.Leases[i]))
+		add("lease", x.describeLease(&x.Leases[i]))
 	}
 	if x.Shortage != nil && x.Shortage.Lacks() && (x.Outcome.LacksAddress() || x.Shortage.Reserved()) {
 		add("addresses", x.Shortage.What())
@@ -220,8 +220,8 @@ func (x *Explanation) reservation() string {
 	return fmt.Sprintf("%s in subnet %v, matched by %s", what, r.Subnet.Prefix, x.Trace.ReservedBy)
 }
 
-// leaseWords describes a lease of the client.
-func (x *Explanation) leaseWords(l *lease.Lease) string {
+// describeLease describes a lease of the client.
+func (x *Explanation) describeLease(l *lease.Lease) string {
 	status := l.StatusAt(x.Clock)
 	text := fmt.Sprintf("%v, %s", l.Addr, status)
 	switch {
@@ -339,7 +339,7 @@ func (x *Explanation) LeaseTime() (lease.Seconds, bool) {
 		x.Trace.Effective == nil {
 		return 0, false
 	}
-	return x.Trace.Granted.Told, true
+	return x.Trace.Granted.AckedTime, true
 }
 
 // times describes where the lease time and the timers come from.
@@ -358,8 +358,8 @@ func (x *Explanation) times() []Line {
 	}
 	text := fmt.Sprintf("%s: %s; default %s, from %s to %s", config.FormatSeconds(told), asked,
 		from(e.LeaseDefault, func(s *config.Settings) bool { return s.Lease.Default != nil }),
-		boundWords(levels, e.LeaseMin, func(l *config.LeaseTimes) *lease.Seconds { return l.Min }),
-		boundWords(levels, e.LeaseMax, func(l *config.LeaseTimes) *lease.Seconds { return l.Max }))
+		describeBound(levels, e.LeaseMin, func(l *config.LeaseTimes) *lease.Seconds { return l.Min }),
+		describeBound(levels, e.LeaseMax, func(l *config.LeaseTimes) *lease.Seconds { return l.Max }))
 	if b, _ := x.Query.Options.Get(codeLease); len(b) != 4 && told != e.LeaseDefault {
 		text += "; this is the remaining time of the lease or its booking"
 	}
@@ -374,9 +374,10 @@ func (x *Explanation) times() []Line {
 	return []Line{{"lease time", text}, {"timers", timers}}
 }
 
-// boundWords returns a minimum or maximum lease time with its level. With the form lease: 1h, the default of
-// a level can move a bound.
-func boundWords(levels []config.Level, bound lease.Seconds, written func(*config.LeaseTimes) *lease.Seconds,
+// describeBound returns a minimum or maximum lease time with its level. With the form lease: 1h, the default
+// of a level can move a bound.
+func describeBound(levels []config.Level, bound lease.Seconds,
+	written func(*config.LeaseTimes) *lease.Seconds,
 ) string {
 	single := slices.ContainsFunc(levels, func(l config.Level) bool { return l.Settings.Lease.Single })
 	origin := config.Origin(levels, func(s *config.Settings) bool {

@@ -201,5 +201,5 @@ func (q *Query) occursIn(words search.Text, d *Details) bool {
 		return false
 	}
 	circuit, remote := lease.RelayIDs(d.RelayInfo)
-	return words.In(lease.HardwareWords([]byte(d.Hardware)), circuit, remote)
+	return words.In(lease.FormatHardware([]byte(d.Hardware)), circuit, remote)
 }

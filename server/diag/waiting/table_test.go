@@ -17,7 +17,7 @@ import (
 
 // bench is a node with an empty configuration, and its table.
 type bench struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	now       time.Time
 	elsewhere time.Time
 	table     Table
@@ -31,7 +31,7 @@ func (*bench) Elsewhere(dhcp.Exchange) bool   { return false }
 func (b *bench) LastElsewhere(dhcp.Exchange) time.Time { return b.elsewhere }
 
 func newBench(t *testing.T) *bench {
-	b := &bench{Alone: storagetest.New(), now: time.Unix(1_800_000_000, 0)}
+	b := &bench{NoQuorum: storagetest.New(), now: time.Unix(1_800_000_000, 0)}
 	b.table.Node = b
 	if err := b.Found("test", storagetest.Member("n1", "10.67.0.2")); err != nil {
 		t.Fatal(err)

@@ -1,5 +1,5 @@
-// Package dnsserver owns UDP and TCP port 53 on the node's addresses while DNS names for clients are enabled. It
-// does not interpret the messages.
+// Package dnsserver owns UDP and TCP port 53 on the node's addresses while DNS names for clients are enabled.
+// It does not interpret the messages.
 //
 // This package is a shell.
 package dnsserver

@@ -3,12 +3,12 @@
 // Names are not stored, but derived from the leases and the configuration (design/dns.md#names-from-leases).
 // Therefore all nodes give the same answers, and a failover is invisible.
 //
-//	names.go     the name of an address, and the addresses of a name
-//	host.go      conflicts between clients that claim the same name
-//	device.go    reserved names at addresses that are not reserved
-//	rename.go    renewals that change a name
-//	boot.go      boots that take a name back
-//	list.go      all names in a domain, or of the addresses in a prefix
+//	names.go    the name of an address, and the addresses of a name
+//	host.go     conflicts between clients that claim the same name
+//	device.go   reserved names at addresses that are not reserved
+//	rename.go   renewals that change a name
+//	boot.go     boots that take a name back
+//	list.go     all names in a domain, or of the addresses in a prefix
 //	pending.go  the name that a client will get, for the reply to the client
 //
 // server/dns/zones answers DNS queries. This package is pure.

@@ -16,7 +16,7 @@ import (
 
 // site is a cluster with the single node n1, whose clients have names in lab.example.org.
 type site struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	t *testing.T
 }
 
@@ -103,7 +103,7 @@ func TestProspect_Refused(t *testing.T) {
 	c, a := machine(1, "laptop", false)
 	term := s.Apply(storage.LeadZones{Node: "n1"}).Revision
 	for refused, want := range map[zone.Reason]string{0: "laptop.lab.example.org", zone.Static: ""} {
-		r := zone.Record{Addr: a, Name: "laptop.lab.example.org", Reverse: zone.Standing, Refused: refused}
+		r := zone.Record{Addr: a, Name: "laptop.lab.example.org", Reverse: zone.Present, Refused: refused}
 		if err := s.Must(storage.NoteRecords{Term: term, Records: []zone.Record{r}}); err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +131,7 @@ func TestProspect_AmongEndedLeases(t *testing.T) {
 func TestOf_AnExpiredImportAfterARestore(t *testing.T) {
 	s := newSite(t)
 	c, a := machine(1, "scrapped", false)
-	if err := s.Must(storage.TakeLease{Client: c, Addr: a, Told: 3600}); err != nil {
+	if err := s.Must(storage.TakeLease{Client: c, Addr: a, AckedTime: 3600}); err != nil {
 		t.Fatal(err)
 	}
 	s.Pass(1000 * time.Hour)

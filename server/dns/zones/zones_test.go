@@ -21,7 +21,7 @@ import (
 
 // site is a cluster whose clients have names in lab.example.org, except for those of one subnet.
 type site struct {
-	*storagetest.Alone
+	*storagetest.NoQuorum
 	t *testing.T
 }
 

@@ -1,5 +1,5 @@
-// Package bulkquery owns the TCP port and the connections for bulk and active leasequery (RFC 6926, RFC 7724). It
-// enforces limits and deadlines, but does not interpret the messages.
+// Package bulkquery owns the TCP port and the connections for bulk and active leasequery (RFC 6926, RFC
+// 7724). It enforces limits and deadlines, but does not interpret the messages.
 //
 // Read bulkquery.go, then connection.go.
 //

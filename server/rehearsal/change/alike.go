@@ -146,7 +146,7 @@ func (r *run) kindOf(c *client, renewal *rehearsal.Message, starts []rehearsal.M
 	}
 	l, _ := k.views[0].Lease(c.addr)
 	if d.leases[0].addr != c.addr || l.Client != c.Client || l.BOOTP || l.Earlier != "" || l.Withheld != 0 ||
-		l.Remaining(k.views[0].Clock()) < storage.PromiseMin {
+		l.Remaining(k.views[0].Clock()) < storage.LeaseTimeMin {
 		return nil
 	}
 	key := kindKey{
@@ -181,7 +181,7 @@ func ordinaryPool(v storage.View, c *client, l *lease.Lease) *config.CompiledPoo
 		return nil
 	}
 	for _, info := range slices.Compact([]string{l.RelayInfo, c.RelayInfo, cmp.Or(c.start, c).RelayInfo}) {
-		id := v.Config().Shown(l.Client, l.Hardware(), info, nil)
+		id := v.Config().IdentityOf(l.Client, l.Hardware(), info, nil)
 		if _, reserved := at.sub.Link.ReservationFor(&id); reserved {
 			return nil
 		}

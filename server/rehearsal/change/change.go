@@ -2,18 +2,18 @@
 // every known client on two forks of the state, one with each configuration, and compares the answers
 // (design/admin.md#rehearsing-a-change).
 //
-//	change.go   the inputs, and the order in which clients are played
-//	result.go   the result, and its headline
-//	client.go   the known clients, and the messages that stand for them
-//	gone.go     the remembered devices that have left the site
-//	untouched.go  the links whose clients need not be played
+//	change.go            the inputs, and the order in which clients are played
+//	result.go            the result, and its headline
+//	client.go            the known clients, and the messages that stand for them
+//	gone.go              the remembered devices that have left the site
+//	untouched.go         the links whose clients need not be played
 //	touched.go links.go  the prefixes and links that a change can affect
-//	records.go  the records that it can affect
-//	harm.go     the leases that are lost, and the clients without a router
-//	alike.go    the holders for which two examples are played
-//	risk.go     the leases that a change may end, and whose clients were not played
-//	unheard.go  the reserved hosts that no node has heard
-//	unshown.go  the changed values that no played message shows
+//	records.go           the records that it can affect
+//	harm.go              the leases that are lost, and the clients without a router
+//	alike.go             the holders for which two examples are played
+//	risk.go              the leases that a change may end, and whose clients were not played
+//	unheard.go           the reserved hosts that no node has heard
+//	unshown.go           the changed values that no played message shows
 //
 // This package is a spine.
 package change

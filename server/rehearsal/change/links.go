@@ -65,7 +65,7 @@ func sameSite(old, next *config.Compiled) bool {
 func siteFacts(c *config.Compiled) []any {
 	return []any{
 		c.Named, c.ReservingTemplates, c.ReservesClasses(), c.Patient, c.Pressure, c.Probes(), c.Boots,
-		c.Config.ServesAlone(), len(c.NameDomains()) > 0,
+		c.Config.ServesWithoutQuorum(), len(c.NameDomains()) > 0,
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"port67/storage/reservation"
 )
 
-// TouchedRecords returns the records in address order. It omits records that apply only on the untouched links of
-// old, without reading them.
+// TouchedRecords returns the records in address order. It omits records that apply only on the untouched
+// links of old, without reading them.
 func TouchedRecords(old *config.Compiled, all *reservation.Book, untouched map[*config.Link]bool,
 ) iter.Seq[reservation.Record] {
 	if len(untouched) == 0 {

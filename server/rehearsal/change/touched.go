@@ -11,9 +11,9 @@ import (
 // This file tells a preview which links, leases and records it need not read
 // (design/admin.md#rehearsing-a-change).
 
-// TouchedPrefixes returns the prefixes in which next may decide differently from old who can have an address. They
-// are ascending and disjoint. Every difference counts, except in the options and lease times of the site and
-// of its subnets. The subnets of the addresses in also are always included.
+// TouchedPrefixes returns the prefixes in which next may decide differently from old who can have an address.
+// They are ascending and disjoint. Every difference counts, except in the options and lease times of the site
+// and of its subnets. The subnets of the addresses in also are always included.
 func TouchedPrefixes(old, next *config.Compiled, also []netip.Addr) []netip.Prefix {
 	if !reflect.DeepEqual(globalRules(*old.Config), globalRules(*next.Config)) {
 		return []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}

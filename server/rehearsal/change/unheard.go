@@ -91,7 +91,7 @@ func (h host) identity(conf *config.Compiled, d *rehearsal.Description) config.C
 	case len(d.Options) > 0:
 		key = lease.ClientIDKey(d.Options[0].Data)
 	}
-	return conf.Shown(key, hardware, string(d.RelayInfo()), h.Class)
+	return conf.IdentityOf(key, hardware, string(d.RelayInfo()), h.Class)
 }
 
 // in returns the host's subnet in conf, and the reservation that its client d has there. Both may be nil.
@@ -153,7 +153,7 @@ func (c *client) identity(conf *config.Compiled) config.ClientIdentity {
 	if c.Hardware != "" {
 		hardware = lease.HardwareKey(1, []byte(c.Hardware))
 	}
-	return conf.Shown(key, hardware, cmp.Or(c.start, c).RelayInfo, nil)
+	return conf.IdentityOf(key, hardware, cmp.Or(c.start, c).RelayInfo, nil)
 }
 
 // reservationOf returns the reservation of c, or nil.

@@ -74,7 +74,7 @@ func TestRehearse_UnheardHostsOutsideOfSubnets(t *testing.T) {
 	const listed = "reservations: [{hardware: '02:67:00:00:00:08'}]\n"
 	s := newHall(t, "", "")
 	s = newSite(t, siteYAML, listed+s.text)
-	s.node.View().Reservations().SetGiven(1, 1)
+	s.node.View().Reservations().SetCounters(1, 1)
 	s.node.View().Reservations().Put(reservation.Record{
 		Number: 1, Revision: 1, Subnet: netip.MustParsePrefix("10.68.0.0/16"), Address: netip.MustParseAddr("10.68.9.9"),
 		Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}},

@@ -168,7 +168,7 @@ func (r *reader) expectation(n *configfile.Node) *expectation {
 	r.version = 0
 	keys, e := r.keys(n, "name", "client", "link", "gets", "never"), &expectation{line: n.Line}
 	if name := keys["name"]; name != nil {
-		e.name = strings.Join(strings.Fields(option.Words(name.Value)), " ")
+		e.name = strings.Join(strings.Fields(option.Format(name.Value)), " ")
 	}
 	if c := keys["client"]; c != nil {
 		r.each(c, clientKeys(), func(group string, n *configfile.Node) {
@@ -199,7 +199,7 @@ func (r *reader) expectation(n *configfile.Node) *expectation {
 
 // values reads the key gets or never.
 func (r *reader) values(e *expectation, list *configfile.Node) {
-	if list.Value == "" || len(list.Children) == 0 && option.Words(list.Value) == "" {
+	if list.Value == "" || len(list.Children) == 0 && option.Format(list.Value) == "" {
 		r.report(list, "the key tests nothing: add a value such as address or options, or remove the key")
 	}
 	r.each(list, valueKeys(), func(group string, n *configfile.Node) {

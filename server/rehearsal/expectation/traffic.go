@@ -157,7 +157,7 @@ func (s *sample) describe(d *option.Definitions) (out []entry) {
 		q, _ := wire6.Parse(s.message.Payload) // Observe has parsed the message before.
 		hardware, info = q.Origin(&s.message.Ingress)
 		relay, options = q.RelayAddress(s.message.Ingress.Src.Addr()), describe6(&q)
-		add("duid", duidWords(q.ClientID))
+		add("duid", formatDUID(q.ClientID))
 	} else {
 		q, _ := wire4.Parse(s.message.Payload)
 		b, _ := q.Options.Get(82)
@@ -187,8 +187,8 @@ func (s *sample) describe(d *option.Definitions) (out []entry) {
 	return append(out, options...)
 }
 
-// duidWords returns a DUID as ParseDUID reads it.
-func duidWords(duid []byte) string {
+// formatDUID returns a DUID as ParseDUID reads it.
+func formatDUID(duid []byte) string {
 	s := config.FormatHardware(duid)
 	if _, err := config.ParseDUID(s); err != nil && len(duid) > 0 {
 		return option.Raw(duid)

@@ -208,7 +208,7 @@ func itemsOf(d *option.Definitions, v version, code uint16, decoded any) (items 
 		list = []any{decoded}
 	}
 	for _, item := range list {
-		items = append(items, option.Words(item))
+		items = append(items, option.Format(item))
 	}
 	return items
 }
@@ -334,5 +334,5 @@ func (v *value) lists(item string) bool {
 
 // shown returns a line of a diff, without its sign.
 func (v *value) shown(content any) string {
-	return v.key + ": " + cmp.Or(option.Words(content), `""`)
+	return v.key + ": " + cmp.Or(option.Format(content), `""`)
 }

@@ -127,13 +127,13 @@ func merged(kinds []*kind) (out []*kind) {
 }
 
 func (e entry) equal(o entry) bool {
-	return e.sameKey(o) && option.Words(e.value) == option.Words(o.value)
+	return e.sameKey(o) && option.Format(e.value) == option.Format(o.value)
 }
 
 // reserved returns the address of a device, or the zero Addr.
 func (k *kind) reserved() (a netip.Addr) {
 	if k.device {
-		a, _ = netip.ParseAddr(strings.Split(option.Words(k.gets[0].value), "/")[0])
+		a, _ = netip.ParseAddr(strings.Split(option.Format(k.gets[0].value), "/")[0])
 	}
 	return a
 }
@@ -354,7 +354,7 @@ func (w *writer) absent(kinds []*kind) (out []*kind) {
 	seen := make(map[string]bool)
 	for _, k := range kinds {
 		for _, e := range k.gets {
-			seen[option.Words(e.value)] = true
+			seen[option.Format(e.value)] = true
 		}
 	}
 	old := w.stages[len(w.stages)-1]
@@ -374,7 +374,7 @@ func (w *writer) absent(kinds []*kind) (out []*kind) {
 			k.gets = append(k.gets, entry{key: keyPrefix, value: r.Prefix.String()})
 		}
 		sub, ok := c.SubnetOf(cmp.Or(r.Address, r.Prefix.Addr()))
-		if !ok || seen[option.Words(k.gets[0].value)] {
+		if !ok || seen[option.Format(k.gets[0].value)] {
 			continue
 		}
 		k.subnet = sub.Home().Prefix
@@ -396,7 +396,7 @@ func identity(r *config.Reservation) (out []entry) {
 	case len(r.DUID) > 0 && r.Address.Is4(): // RFC 4361 §6.1
 		return []entry{{key: "client-id", value: option.Raw(append([]byte{255, 0, 0, 0, 0}, r.DUID[0]...))}}
 	case len(r.DUID) > 0:
-		return []entry{{key: "duid", value: duidWords(r.DUID[0])}}
+		return []entry{{key: "duid", value: formatDUID(r.DUID[0])}}
 	}
 	for i, values := range [][][]byte{r.CircuitID, r.RemoteID, r.RelayID} {
 		if len(values) > 0 {

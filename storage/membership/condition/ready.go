@@ -5,13 +5,13 @@ import "errors"
 // Local holds the facts about the local node that determine its readiness.
 type Local struct {
 	Member
-	Name       string // the node's name
-	Configured bool   // the node has a configuration
-	InTouch    bool   // the node is in contact with the leader
-	Alone      bool   // the node serves reserved devices without a quorum
-	Drained    bool   // the node should have no clients
-	Shares     bool   // the node has a share of the addresses
-	Witness    bool   // the node only has to follow a leader
+	Name          string // the node's name
+	Configured    bool   // the node has a configuration
+	InTouch       bool   // the node is in contact with the leader
+	WithoutQuorum bool   // the node serves reserved devices without a quorum
+	Drained       bool   // the node should have no clients
+	Shares        bool   // the node has a share of the addresses
+	Witness       bool   // the node only has to follow a leader
 }
 
 // Unready returns the reason why the node does not serve all clients, or nil. A node without contact with the
@@ -29,7 +29,7 @@ func (l Local) Unready() error {
 		return errors.New("no contact with the leader: this witness does not count towards the quorum")
 	case !l.Ready():
 		return errors.New(l.Text())
-	case l.Alone:
+	case l.WithoutQuorum:
 		return errors.New("no contact with the leader: reserved devices are served, but other new clients are not")
 	case !l.Configured && !l.InTouch:
 		return errors.New("no contact with the leader: this node has not applied the log yet, and " +

@@ -72,8 +72,8 @@ func (s *Site) Yielded(i int) *Site {
 	return SiteOf(all)
 }
 
-// Wish is an operator's request for a take-over.
-type Wish struct {
+// TakeOverRequest is an operator's request for a take-over.
+type TakeOverRequest struct {
 	ValidateOnly bool
 	// ClosePools begins a recovery although the survivors have no doubt.
 	ClosePools bool
@@ -81,15 +81,15 @@ type Wish struct {
 	AfterRestart bool
 }
 
-// Continued is the result of a take-over.
-type Continued struct {
+// TakeOverResult is the result of a take-over.
+type TakeOverResult struct {
 	Survivors, Absent []string
 	Doubt             string // why a recovery begins; empty: none does
 }
 
 // Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is
 // true if the feature level lets a take-over begin a recovery.
-func (c *Continued) Decide(w Wish, doubt string, recovers bool) (refusal string) {
+func (c *TakeOverResult) Decide(w TakeOverRequest, doubt string, recovers bool) (refusal string) {
 	if w.ClosePools && doubt == "" {
 		doubt = "you have asked for it"
 	}

@@ -49,7 +49,7 @@ type Block struct {
 func (k *Block) Deletable() bool { return k.Cause == Booked || k.Cause == BeingFreed }
 
 // CoveredBy reports whether a statement frees the address.
-func (k *Block) CoveredBy(v storage.View, s olddevice.Statement) bool {
+func (k *Block) CoveredBy(v storage.View, s olddevice.Declaration) bool {
 	return k.Deletable() && s.Covers(v, &k.Lease)
 }
 
@@ -142,7 +142,7 @@ func (k *Block) judge(v storage.View, sub *config.CompiledSubnet, r *config.Rese
 	if l.Status == lease.Declined && !waitsForBooking {
 		until = l.Withheld // The booking only keeps the address from other clients.
 	}
-	bySetting := olddevice.Statement{Form: olddevice.BySetting, Now: r}
+	bySetting := olddevice.Declaration{Form: olddevice.BySetting, Now: r}
 	switch {
 	case until <= v.Clock():
 		return

@@ -34,7 +34,7 @@ func (m *Misplacement) Hindered() bool { return m.Cause != No || m.Overruling !=
 // its classes.
 func DeviceReservation(c *config.Compiled, link *config.Link, l *lease.Lease,
 ) (*config.CompiledReservation, bool) {
-	return link.ReservationFor(new(c.Shown(l.Client, l.Hardware(), "", nil)))
+	return link.ReservationFor(new(c.IdentityOf(l.Client, l.Hardware(), "", nil)))
 }
 
 // OtherClaim returns the claim of the holder of l, if another address on the link of l is reserved for that

@@ -15,7 +15,7 @@ func (k *Block) Holder() string {
 	if k.onOneCard() {
 		return k.Lease.Client.String()
 	}
-	return cmp.Or(lease.HardwareWords([]byte(k.Lease.CHAddr)), k.Lease.Client.String())
+	return cmp.Or(lease.FormatHardware([]byte(k.Lease.CHAddr)), k.Lease.Client.String())
 }
 
 func (k *Block) onOneCard() bool {
@@ -44,7 +44,7 @@ func (k *Block) Reason(until string) string {
 		holder += " (a device that keeps the identifier " + l.Client.String() + " may continue that lease)"
 	}
 	return fmt.Sprintf("the device cannot get its reserved address %v%s, because the address is booked for %s",
-		lease.UnitWords(k.Addr, l.Bits), until, holder)
+		lease.FormatUnit(k.Addr, l.Bits), until, holder)
 }
 
 // Remedy says how to remove the lease in the way.
@@ -62,7 +62,7 @@ func (k *Block) Remedy() string {
 	}
 	command := FreeingCommand(k.Addr)
 	if k.ByHand {
-		command = "dhcpctl lease delete " + lease.UnitWords(k.Addr, k.Lease.Bits) + " --force"
+		command = "dhcpctl lease delete " + lease.FormatUnit(k.Addr, k.Lease.Bits) + " --force"
 	}
 	if k.Unproven {
 		return fmt.Sprintf("if the holder is another device, and %s, run %s", gone, command)

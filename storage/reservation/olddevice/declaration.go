@@ -41,8 +41,8 @@ const (
 	BySetting
 )
 
-// Statement says that the old device of a reservation is gone.
-type Statement struct {
+// Declaration says that the old device of a reservation is gone.
+type Declaration struct {
 	Form Form
 	// Was and Now are the reservation before and after the request. Was is empty for a new reservation, and
 	// BySetting needs only Now.
@@ -51,12 +51,12 @@ type Statement struct {
 	AmongReplacements bool
 	// First is the statement that ByOtherVersion continues. Blocker is the lease that blocks the address of
 	// First, or nil.
-	First   *Statement
+	First   *Declaration
 	Blocker *lease.Lease
 }
 
 // Covers reports whether the statement is about the holder of l, the lease that blocks the address of Now.
-func (s Statement) Covers(v State, l *lease.Lease) bool {
+func (s Declaration) Covers(v State, l *lease.Lease) bool {
 	switch s.Form {
 	case ByAddress:
 		return true
@@ -71,7 +71,7 @@ func (s Statement) Covers(v State, l *lease.Lease) bool {
 }
 
 // meansHolder is Covers for a request that does not name the lease. The first matching case decides.
-func (s Statement) meansHolder(v State, l *lease.Lease) bool {
+func (s Declaration) meansHolder(v State, l *lease.Lease) bool {
 	moved := hasMoved(v, l)
 	switch {
 	case s.Replaces():
@@ -93,17 +93,17 @@ func (s Statement) meansHolder(v State, l *lease.Lease) bool {
 }
 
 // Replaces reports whether the request takes an identifier out of the reservation.
-func (s Statement) Replaces() bool { return hasMore(s.Was, s.Now) }
+func (s Declaration) Replaces() bool { return hasMore(s.Was, s.Now) }
 
 // takesOut reports whether the request takes the holder of l out of the reservation.
-func (s Statement) takesOut(v State, l *lease.Lease) bool {
+func (s Declaration) takesOut(v State, l *lease.Lease) bool {
 	return Lists(v.Config(), s.Was, l) && !Lists(v.Config(), s.Now, l)
 }
 
 // rowApplies reports whether a row says anything about the holder of l. A holder that the row matches may be
 // a running host with a guest on its card. If the address is reserved before the import, its old device is
 // the device of that reservation.
-func (s Statement) rowApplies(v State, l *lease.Lease) bool {
+func (s Declaration) rowApplies(v State, l *lease.Lease) bool {
 	if !reassigns(s.Was, s.Now) || Lists(v.Config(), s.Now, l) {
 		return false
 	}
@@ -114,7 +114,7 @@ func (s Statement) rowApplies(v State, l *lease.Lease) bool {
 }
 
 // continuesTo is Covers for ByOtherVersion. The first matching case decides.
-func (s Statement) continuesTo(v State, l *lease.Lease) bool {
+func (s Declaration) continuesTo(v State, l *lease.Lease) bool {
 	first := s.First
 	aboutDevice := first.Form == ByReservation && first.Was.Address == first.Now.Address
 	switch {

@@ -12,8 +12,8 @@ import (
 // addresses (RFC 2132 §9.14).
 const ethernet, cardLen = 1, 6
 
-// First returns the grantees of a reservation whose device has no lease yet: its first card, or the client
-// identifier that is its only identifier.
+// First returns the pinned clients of a reservation whose device has no lease yet: its first card, or the
+// client identifier that is its only identifier.
 func First(hardware, clientIDs, duids [][]byte) []lease.Machine {
 	switch {
 	case len(clientIDs) == 1 && len(hardware)+len(duids) == 0:
@@ -40,12 +40,12 @@ func CardIn(k lease.Key) string {
 	return ""
 }
 
-// Holder returns the latest grantee, or the zero Machine if there is none.
-func (p Promise) Holder() lease.Machine {
-	if len(p.Grantees) == 0 {
+// Holder returns the latest pinned client, or the zero Machine if there is none.
+func (p Address) Holder() lease.Machine {
+	if len(p.Clients) == 0 {
 		return lease.Machine{}
 	}
-	return p.Grantees[0]
+	return p.Clients[0]
 }
 
 // Showing returns the client that shows only one identity of a reservation. It returns false for a DUID,
@@ -60,9 +60,10 @@ func Showing(identity string) (lease.Machine, bool) {
 }
 
 // Anchors returns the clients whose loss to another reservation ends p: its holder, and each card and client
-// identifier of its reservation. A node may serve any of the latter as a first grantee or as boot firmware.
-func (p Promise) Anchors() []lease.Machine {
-	out := slices.Clone(p.Grantees[:min(1, len(p.Grantees))])
+// identifier of its reservation. A node may serve any of the latter as a first pinned client or as boot
+// firmware.
+func (p Address) Anchors() []lease.Machine {
+	out := slices.Clone(p.Clients[:min(1, len(p.Clients))])
 	for _, id := range p.Device {
 		if m, ok := Showing(id); ok {
 			out = append(out, m)
@@ -72,7 +73,7 @@ func (p Promise) Anchors() []lease.Machine {
 }
 
 // Lists reports whether the reservation of p has any of these identities.
-func (p Promise) Lists(identities []string) bool {
+func (p Address) Lists(identities []string) bool {
 	return slices.ContainsFunc(p.Device, func(id string) bool { return slices.Contains(identities, id) })
 }
 
@@ -89,20 +90,21 @@ func SameMachine(a, b lease.Machine, varies bool) bool {
 	return varies && a.CHAddr == b.CHAddr && a.Client.IsHardware() != b.Client.IsHardware()
 }
 
-// Grants reports whether m is a grantee of p, or is boot firmware that identifies itself only by the card of
-// a grantee. If the card of a grantee is known, m must show a card, because a card can select a reservation.
-func (p Promise) Grants(m lease.Machine, firmware bool) bool {
+// Grants reports whether m is a pinned client of p, or is boot firmware that identifies itself only by the
+// card of a pinned client. If the card of a pinned client is known, m must show a card, because a card can
+// select a reservation.
+func (p Address) Grants(m lease.Machine, firmware bool) bool {
 	boots := firmware && m.CHAddr != "" && CardIn(m.Client) == m.CHAddr
-	return slices.ContainsFunc(p.Grantees, func(g lease.Machine) bool {
+	return slices.ContainsFunc(p.Clients, func(g lease.Machine) bool {
 		hidesCard := m.CHAddr == "" && g.CHAddr != ""
 		return SameMachine(g, m, false) && !hidesCard || boots && g.CHAddr == m.CHAddr
 	})
 }
 
 // Common returns what both p and a later state's promise allow, and false if that is nothing.
-func (p Promise) Common(later Promise) (Promise, bool) {
-	later.Grantees = slices.DeleteFunc(slices.Clone(later.Grantees), func(m lease.Machine) bool {
+func (p Address) Common(later Address) (Address, bool) {
+	later.Clients = slices.DeleteFunc(slices.Clone(later.Clients), func(m lease.Machine) bool {
 		return !p.Grants(m, false)
 	})
-	return later, p.Lease == later.Lease && slices.Equal(p.Device, later.Device) && len(later.Grantees) > 0
+	return later, p.Lease == later.Lease && slices.Equal(p.Device, later.Device) && len(later.Clients) > 0
 }

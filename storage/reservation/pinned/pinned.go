@@ -12,20 +12,20 @@ import (
 	"port67/storage/lease"
 )
 
-// Promise is a booking without an end: any node may give the address of a reservation to its device.
-type Promise struct {
+// Address is a booking without an end: any node may give the address of a reservation to its device.
+type Address struct {
 	// Device has the identities of the reservation, sorted. All of them are one client.
 	Device []string
 	// Lease is the longest lease time that a node grants alone. It is 0 if there is no promise.
 	Lease lease.Seconds
-	// Grantees are the identities that a node serves, the latest first. A Wait keeps only the latest.
-	Grantees []lease.Machine
+	// Clients are the identities that a node serves, the latest first. A Wait keeps only the latest.
+	Clients []lease.Machine
 }
 
 // Covers reports whether p promises at least as much as old, so that old need not end.
-func (p Promise) Covers(old Promise) bool {
+func (p Address) Covers(old Address) bool {
 	return p.Lease >= old.Lease && within(old.Device, p.Device) &&
-		(len(old.Grantees) == 0 || p.Holder() == old.Holder())
+		(len(old.Clients) == 0 || p.Holder() == old.Holder())
 }
 
 func within(part, all []string) bool {
@@ -35,7 +35,7 @@ func within(part, all []string) bool {
 // Wait keeps an address for the device of a promise that has ended, because a node may not know that yet.
 type Wait struct {
 	Addr netip.Addr
-	Promise
+	Address
 	// Change numbers the change that has ended the promise, and Since is its time.
 	Change uint64
 	Since  lease.Instant
@@ -129,7 +129,7 @@ func (w *Wait) Bars(device []string) bool { return !within(w.Device, device) }
 
 // Begin reports whether address a begins to wait if its promise changes from was to now. A promise that
 // still waits for its address begins no wait: that wait is as old as the promise, so no node has served it.
-func (t Waits) Begin(a netip.Addr, was, now Promise) bool {
+func (t Waits) Begin(a netip.Addr, was, now Address) bool {
 	return was.Lease > 0 && !now.Covers(was) && !t.Bar(a, was.Device)
 }
 

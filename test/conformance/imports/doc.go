@@ -12,8 +12,8 @@
 // If the case has no clients, Guess generates them from the file: one on every network, and one for each
 // hardware address and each string that might be a vendor class.
 //
-// The tests have the build tag lab and need root: go test -tags lab ./test/conformance/imports. To test any other
-// configuration, run go test -tags lab ./test/conformance/imports -run File -isc FILE.
+// The tests have the build tag lab and need root: go test -tags lab ./test/conformance/imports. To test any
+// other configuration, run go test -tags lab ./test/conformance/imports -run File -isc FILE.
 //
 // This package is test machinery.
 package imports

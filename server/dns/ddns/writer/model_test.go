@@ -39,7 +39,7 @@ type world struct {
 
 	mu     sync.Mutex
 	chance *rand.Rand
-	alone  *storagetest.Alone
+	alone  *storagetest.NoQuorum
 	feeds  []*journal.Feed
 	leader int
 	faulty bool

@@ -100,11 +100,11 @@ func nextChange(v storage.View, r zone.Record, wanted, forward bool) (pendingCha
 		return n, true
 	}
 	switch {
-	case forward && !waits && (r.Forward != zone.Standing || due):
+	case forward && !waits && (r.Forward != zone.Present || due):
 		return in(to, ddns.AddForward)
 	case !forward && !waits && hasForward && r.Forward != zone.Absent:
 		return in(to, ddns.RemoveForward)
-	case wanted && hasReverse && (r.Reverse != zone.Standing || due && !forward):
+	case wanted && hasReverse && (r.Reverse != zone.Present || due && !forward):
 		return in(from, ddns.AddReverse)
 	case !wanted && hasReverse && r.Reverse != zone.Absent:
 		return in(from, ddns.RemoveReverse)
@@ -144,10 +144,10 @@ func ttl(z *config.Zone, l *lease.Lease) uint32 {
 	switch {
 	case z.TTL != 0:
 		return uint32(z.TTL)
-	case l.Status != lease.Bound || l.Told == lease.Infinite:
+	case l.Status != lease.Bound || l.AckedTime == lease.Infinite:
 		return ttlReserved
 	}
-	return uint32(max(ttlLeast, l.Told/3))
+	return uint32(max(ttlLeast, l.AckedTime/3))
 }
 
 // refreshDue reports whether a record has to be written again. Each address has its own time of day, which

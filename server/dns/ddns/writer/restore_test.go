@@ -99,7 +99,7 @@ func TestWriter_AfterARestore(t *testing.T) {
 			}
 			w.Read(func(v storage.View) {
 				for _, r := range v.ZoneRecordsNamed("client-4.example.org") {
-					if r.Refused != 0 || r.Forward != zone.Standing {
+					if r.Refused != 0 || r.Forward != zone.Present {
 						t.Errorf("marked %t: the cluster does not know client 4 in the zone: %+v", marked, r)
 					}
 				}

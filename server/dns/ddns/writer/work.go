@@ -56,7 +56,7 @@ func (w *work) replaced(v storage.View) (out []zone.Record) {
 	switch w.change.Action {
 	case ddns.AddForward:
 		for _, r := range v.ZoneRecordsNamed(w.change.Name) {
-			if r.Forward == zone.Standing && r.Addr != w.change.Addr && r.Addr.Is4() == w.change.Addr.Is4() &&
+			if r.Forward == zone.Present && r.Addr != w.change.Addr && r.Addr.Is4() == w.change.Addr.Is4() &&
 				!slices.Contains(w.change.Beside, r.Addr) {
 				r.Forward = zone.Uncertain
 				out = append(out, r)
@@ -64,7 +64,7 @@ func (w *work) replaced(v storage.View) (out []zone.Record) {
 		}
 	case ddns.AddReverse:
 		for _, r := range v.ZoneRecordsOf(w.change.Addr) {
-			if r.Reverse == zone.Standing && r.Name != w.change.Name {
+			if r.Reverse == zone.Present && r.Name != w.change.Name {
 				r.Reverse = zone.Uncertain
 				out = append(out, r)
 			}
@@ -92,11 +92,11 @@ func (w *work) ended(r *zone.Record, now lease.Instant) {
 	case w.refused != 0:
 		*s = zone.Absent
 	case w.course.Step == ddns.Stands:
-		*s, r.Written = zone.Standing, now
+		*s, r.Written = zone.Present, now
 	case w.course.Step == ddns.Gone:
 		*s = zone.Absent
 	}
-	if w.change.Action == ddns.AddForward && w.course.Done() && r.Reverse == zone.Standing {
+	if w.change.Action == ddns.AddForward && w.course.Done() && r.Reverse == zone.Present {
 		r.Reverse = zone.Uncertain // After a refresh, the reverse zone is next.
 	}
 }

@@ -1,8 +1,8 @@
 // Package writer adds the names of clients to DNS zones and removes them again. It runs on the leader.
 //
-// plan.go compares the names that should be in the DNS (server/dns/names) with those that the cluster has written
-// (storage/zone), and derives the updates. batch.go notes a name in the log before its update is sent and
-// again after the server has answered, so that a new leader continues where the previous one stopped.
+// plan.go compares the names that should be in the DNS (server/dns/names) with those that the cluster has
+// written (storage/zone), and derives the updates. batch.go notes a name in the log before its update is sent
+// and again after the server has answered, so that a new leader continues where the previous one stopped.
 // leader.go selects the addresses to check, and keeps a queue for each zone.
 //
 // This package is a shell.
