@@ -11,7 +11,7 @@
 # make install    install the programs, the systemd unit and the documentation under PREFIX, by default /usr/local (root)
 # make lint       run golangci-lint, without changing files
 # make scripts    lint the JavaScript files and check their types; installs eslint and typescript from npm
-# make compat     check that programs written for earlier releases still compile, and that the protocols are compatible
+# make compat     check that client, proto/admin and the protocols are compatible with the last release
 # make alerts     check the Prometheus alert rules with promtool
 # make openapi    validate the OpenAPI file, and call a node from a client that is generated from the file
 # make format     run gofmt

@@ -1240,7 +1240,7 @@ type ReservationChange struct {
 	Delete        bool                   `protobuf:"varint,2,opt,name=delete,proto3" json:"delete,omitempty"`
 	ChooseAddress bool                   `protobuf:"varint,3,opt,name=choose_address,json=chooseAddress,proto3" json:"choose_address,omitempty"`
 	// managed marks the record as the host of a program, such as Terraform, until the record is deleted. No table
-	// or source can take such a record. The field is ignored below feature level 7.
+	// or source can take such a record. The field needs feature level 7.
 	Managed       bool `protobuf:"varint,4,opt,name=managed,proto3" json:"managed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

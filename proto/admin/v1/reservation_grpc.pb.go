@@ -42,9 +42,9 @@ type ReservationServiceClient interface {
 	ListReservations(ctx context.Context, in *ListReservationsRequest, opts ...grpc.CallOption) (*ListReservationsResponse, error)
 	// CreateReservation normally creates a record. The call writes to the configuration file instead if the
 	// reservation uses something that records do not support (a class, a prefix, rarp, several places, the
-	// subnet global), or if the request has an expected revision. It also writes to the file if the feature
-	// level is below 3, if the request has a comment and the level is below 7, or if the request sets none of
-	// address, hostname and choose_address. From level 7, a reservation in the file gets the key keep.
+	// subnet global), or if the request has an expected revision. It also writes to the file if the request
+	// sets none of address, hostname and choose_address. A reservation in the file gets the key keep, which needs
+	// feature level 7.
 	CreateReservation(ctx context.Context, in *CreateReservationRequest, opts ...grpc.CallOption) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(ctx context.Context, in *UpdateReservationRequest, opts ...grpc.CallOption) (*UpdateReservationResponse, error)
@@ -141,9 +141,9 @@ type ReservationServiceServer interface {
 	ListReservations(context.Context, *ListReservationsRequest) (*ListReservationsResponse, error)
 	// CreateReservation normally creates a record. The call writes to the configuration file instead if the
 	// reservation uses something that records do not support (a class, a prefix, rarp, several places, the
-	// subnet global), or if the request has an expected revision. It also writes to the file if the feature
-	// level is below 3, if the request has a comment and the level is below 7, or if the request sets none of
-	// address, hostname and choose_address. From level 7, a reservation in the file gets the key keep.
+	// subnet global), or if the request has an expected revision. It also writes to the file if the request
+	// sets none of address, hostname and choose_address. A reservation in the file gets the key keep, which needs
+	// feature level 7.
 	CreateReservation(context.Context, *CreateReservationRequest) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(context.Context, *UpdateReservationRequest) (*UpdateReservationResponse, error)

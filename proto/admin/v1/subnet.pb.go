@@ -1724,8 +1724,8 @@ type DraftSubnetRequest struct {
 	Options map[string]string `protobuf:"bytes,10,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// delete removes the subnet with its pools, and with the reservations that the text lists in the subnet.
 	Delete bool `protobuf:"varint,11,opt,name=delete,proto3" json:"delete,omitempty"`
-	// single_lease_time makes lease_time the maximum too, as lease: 8h does in the configuration file. Below
-	// feature level 8, or next to other keys of lease, the text gets the keys default and max instead. In that
+	// single_lease_time makes lease_time the maximum too, as lease: 8h does in the configuration file. That form
+	// needs feature level 8. Next to other keys of lease, the text gets the keys default and max instead. In that
 	// case max stays unchanged if it would conflict with the longer default of a pool, class or reservation.
 	SingleLeaseTime bool `protobuf:"varint,12,opt,name=single_lease_time,json=singleLeaseTime,proto3" json:"single_lease_time,omitempty"`
 	// exclude lists the addresses, ranges and prefixes that the pools never assign. It replaces the whole list.

@@ -279,7 +279,7 @@ type MeetReply struct {
 	ServedThen    bool                   `protobuf:"varint,5,opt,name=served_then,json=servedThen,proto3" json:"served_then,omitempty"`       // it had a quorum when the caller's recovery began
 	SecondsSince  int64                  `protobuf:"varint,6,opt,name=seconds_since,json=secondsSince,proto3" json:"seconds_since,omitempty"` // for how long it has had a quorum since then
 	Unused        bool                   `protobuf:"varint,7,opt,name=unused,proto3" json:"unused,omitempty"`                                 // it has served no client since its take-over
-	LastIndex     uint64                 `protobuf:"varint,8,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`          // the end of its log; 0 before release 0.7.0
+	LastIndex     uint64                 `protobuf:"varint,8,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`          // the end of its log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -584,10 +584,10 @@ type HealthReportRequest struct {
 	Trouble         string                 `protobuf:"bytes,5,opt,name=trouble,proto3" json:"trouble,omitempty"`                                           // why the sender does not serve clients; empty: it serves them
 	DiskLow         bool                   `protobuf:"varint,6,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`                           // too little free space for new bindings
 	ProcessId       string                 `protobuf:"bytes,7,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`                      // generated each time the sender starts
-	// ACKs and REPLYs with a lease in the last ten minutes; unset in earlier releases.
+	// ACKs and REPLYs with a lease in the last ten minutes.
 	Answered      *uint64 `protobuf:"varint,8,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
 	Split         bool    `protobuf:"varint,9,opt,name=split,proto3" json:"split,omitempty"`        // the trouble is that both sides have taken over
-	Findings      uint32  `protobuf:"varint,10,opt,name=findings,proto3" json:"findings,omitempty"` // as in package storage/membership/condition; 0 before release 0.7.0
+	Findings      uint32  `protobuf:"varint,10,opt,name=findings,proto3" json:"findings,omitempty"` // as in package storage/membership/condition
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -709,7 +709,7 @@ type HealthReportReply struct {
 	Answered         *uint64 `protobuf:"varint,13,opt,name=answered,proto3,oneof" json:"answered,omitempty"`        // the answering node's count, as in HealthReportRequest
 	DiskLow          bool    `protobuf:"varint,14,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"` // about the answering node, as in HealthReportRequest
 	Trouble          string  `protobuf:"bytes,15,opt,name=trouble,proto3" json:"trouble,omitempty"`                 // about the answering node, as in HealthReportRequest
-	Findings         *uint32 `protobuf:"varint,16,opt,name=findings,proto3,oneof" json:"findings,omitempty"`        // likewise; unset before release 0.7.0
+	Findings         *uint32 `protobuf:"varint,16,opt,name=findings,proto3,oneof" json:"findings,omitempty"`        // likewise
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1007,7 +1007,7 @@ type HighWaterMarkReply struct {
 	Voters        []string  `protobuf:"bytes,2,rep,name=voters,proto3" json:"voters,omitempty"`
 	LastTerm      uint64    `protobuf:"varint,3,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
 	LastIndex     uint64    `protobuf:"varint,4,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	Standing      *Standing `protobuf:"bytes,5,opt,name=standing,proto3" json:"standing,omitempty"` // unset before release 0.6.0
+	Standing      *Standing `protobuf:"bytes,5,opt,name=standing,proto3" json:"standing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1320,10 +1320,8 @@ type Vitals struct {
 	Padding        []byte                 `protobuf:"bytes,9,opt,name=padding,proto3" json:"padding,omitempty"`                                                                                                        // makes the call larger than a packet
 	Reaches        []string               `protobuf:"bytes,10,rep,name=reaches,proto3" json:"reaches,omitempty"`                                                                                                       // the members in running with which it has calls in both directions
 	Running        []string               `protobuf:"bytes,11,rep,name=running,proto3" json:"running,omitempty"`                                                                                                       // the members with which it has been in contact for some seconds
-	Claim          *TakeOverClaim         `protobuf:"bytes,12,opt,name=claim,proto3" json:"claim,omitempty"`                                                                                                           // unset unless it has taken over from members that are not back yet
-	Standing       *Standing              `protobuf:"bytes,13,opt,name=standing,proto3" json:"standing,omitempty"`                                                                                                     // unset before release 0.6.0, which knows only the claim
+	Standing       *Standing              `protobuf:"bytes,13,opt,name=standing,proto3" json:"standing,omitempty"`
 	// Why it has just tried to hand over its leadership, in words that follow its name; empty: it has not.
-	// The field is unset before release 0.6.0.
 	Leaves        *string  `protobuf:"bytes,14,opt,name=leaves,proto3,oneof" json:"leaves,omitempty"`
 	LeftTerm      uint64   `protobuf:"varint,15,opt,name=left_term,json=leftTerm,proto3" json:"left_term,omitempty"` // the term in which it has tried that
 	Vacancy       *Vacancy `protobuf:"bytes,16,opt,name=vacancy,proto3" json:"vacancy,omitempty"`                    // unset unless it has just found that the process of its leader has ended
@@ -1434,13 +1432,6 @@ func (x *Vitals) GetReaches() []string {
 func (x *Vitals) GetRunning() []string {
 	if x != nil {
 		return x.Running
-	}
-	return nil
-}
-
-func (x *Vitals) GetClaim() *TakeOverClaim {
-	if x != nil {
-		return x.Claim
 	}
 	return nil
 }
@@ -1625,7 +1616,7 @@ type TakeOverClaim struct {
 	Absent    []string               `protobuf:"bytes,1,rep,name=absent,proto3" json:"absent,omitempty"`                   // the members that did not answer
 	Term      uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`                      // the highest term among the survivors before they continued
 	LogTerm   uint64                 `protobuf:"varint,3,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"` // the highest term of their last log entries at that time
-	Id        uint64                 `protobuf:"fixed64,4,opt,name=id,proto3" json:"id,omitempty"`                         // random; 0 before release 0.6.0
+	Id        uint64                 `protobuf:"fixed64,4,opt,name=id,proto3" json:"id,omitempty"`                         // random; 0 in a claim that was stored before release 0.6.0
 	Positions []*HighWaterMark       `protobuf:"bytes,5,rep,name=positions,proto3" json:"positions,omitempty"`             // of the running members before they continued
 	Doubt     string                 `protobuf:"bytes,6,opt,name=doubt,proto3" json:"doubt,omitempty"`                     // why their log may lack leases, so that a recovery begins; empty: it lacks none
 	Began     int64                  `protobuf:"varint,7,opt,name=began,proto3" json:"began,omitempty"`                    // seconds since 1970
@@ -2284,7 +2275,7 @@ type Exchange struct {
 	Xid           uint32                 `protobuf:"varint,2,opt,name=xid,proto3" json:"xid,omitempty"`
 	Type          uint32                 `protobuf:"varint,3,opt,name=type,proto3" json:"type,omitempty"`        // type of the client's message, as in option 53
 	Giaddr        uint32                 `protobuf:"fixed32,4,opt,name=giaddr,proto3" json:"giaddr,omitempty"`   // most significant octet first
-	Offered       uint32                 `protobuf:"fixed32,5,opt,name=offered,proto3" json:"offered,omitempty"` // offered address, encoded like giaddr; 0: none, or sent by release 0.1.0
+	Offered       uint32                 `protobuf:"fixed32,5,opt,name=offered,proto3" json:"offered,omitempty"` // offered address, encoded like giaddr; 0: none
 	Earlier       bool                   `protobuf:"varint,6,opt,name=earlier,proto3" json:"earlier,omitempty"`  // answered before this stream began; only the offered address is used
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2534,7 +2525,7 @@ type DigestAtReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
-	Level         uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // the highest feature level that this program supports; release 0.1.0 sends 0 for 1
+	Level         uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // the highest feature level that this program supports
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2658,7 +2649,7 @@ type JoinReply struct {
 	Ca            []byte                 `protobuf:"bytes,2,opt,name=ca,proto3" json:"ca,omitempty"`                   // DER
 	ClusterId     string                 `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	Members       []*Member              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
-	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // the current feature level; release 0.1.0 sends 0 for 1
+	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // the current feature level
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4107,12 +4098,11 @@ type AlarmsReply struct {
 	// Each is a port67.admin.v1.Alarm: all fields for the subjects in alarms, and the ages of the other alarms.
 	Details [][]byte `protobuf:"bytes,70,rep,name=details,proto3" json:"details,omitempty"`
 	// The names and the fingerprint of the site's certificate, separated by a newline. It is empty if the node has
-	// no such certificate, and unset if it has no admin port or runs a release before 0.6.0.
-	SiteCertificate *string `protobuf:"bytes,71,opt,name=site_certificate,json=siteCertificate,proto3,oneof" json:"site_certificate,omitempty"`
-	// It is unset if the node runs a release before 0.7.0.
-	Waiting       *WaitingDevices `protobuf:"bytes,72,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// no such certificate, and unset if it has no admin port.
+	SiteCertificate *string         `protobuf:"bytes,71,opt,name=site_certificate,json=siteCertificate,proto3,oneof" json:"site_certificate,omitempty"`
+	Waiting         *WaitingDevices `protobuf:"bytes,72,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AlarmsReply) Reset() {
@@ -4795,7 +4785,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\bdisk_low\x18\n" +
 	" \x01(\bR\adiskLow\x12\x1a\n" +
 	"\bfindings\x18\v \x01(\rR\bfindingsB\v\n" +
-	"\t_answered\"\xa3\x05\n" +
+	"\t_answered\"\xfb\x04\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06doubts\x18\x02 \x01(\bR\x06doubts\x12\x18\n" +
@@ -4809,8 +4799,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\apadding\x18\t \x01(\fR\apadding\x12\x18\n" +
 	"\areaches\x18\n" +
 	" \x03(\tR\areaches\x12\x18\n" +
-	"\arunning\x18\v \x03(\tR\arunning\x123\n" +
-	"\x05claim\x18\f \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x124\n" +
+	"\arunning\x18\v \x03(\tR\arunning\x124\n" +
 	"\bstanding\x18\r \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\x12\x1b\n" +
 	"\x06leaves\x18\x0e \x01(\tH\x00R\x06leaves\x88\x01\x01\x12\x1b\n" +
 	"\tleft_term\x18\x0f \x01(\x04R\bleftTerm\x121\n" +
@@ -4818,7 +4807,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01B\t\n" +
-	"\a_leaves\"U\n" +
+	"\a_leavesJ\x04\b\f\x10\rR\x05claim\"U\n" +
 	"\aVacancy\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x19\n" +
 	"\blog_term\x18\x02 \x01(\x04R\alogTerm\x12\x1b\n" +
@@ -5203,91 +5192,90 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	7,  // 7: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
 	10, // 8: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
 	68, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
-	20, // 10: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
-	19, // 11: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
-	18, // 12: port67.peer.v1.Vitals.vacancy:type_name -> port67.peer.v1.Vacancy
-	20, // 13: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
-	10, // 14: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
-	20, // 15: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
-	20, // 16: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
-	20, // 17: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	29, // 18: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
-	1,  // 19: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	31, // 20: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	31, // 21: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	7,  // 22: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	7,  // 23: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	49, // 24: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	51, // 25: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	2,  // 26: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
-	55, // 27: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
-	59, // 28: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
-	55, // 29: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
-	69, // 30: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
-	56, // 31: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
-	70, // 32: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	63, // 33: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	62, // 34: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
-	71, // 35: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
-	72, // 36: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	72, // 37: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 38: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	57, // 39: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
-	8,  // 40: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	27, // 41: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	25, // 42: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	30, // 43: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	33, // 44: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	35, // 45: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	37, // 46: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	41, // 47: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	39, // 48: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	43, // 49: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	45, // 50: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	12, // 51: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	14, // 52: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	47, // 53: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	50, // 54: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	60, // 55: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	53, // 56: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	17, // 57: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	22, // 58: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	21, // 59: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	5,  // 60: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
-	64, // 61: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	66, // 62: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	37, // 63: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 64: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
-	9,  // 65: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	28, // 66: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	26, // 67: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	32, // 68: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	34, // 69: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	36, // 70: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	38, // 71: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	42, // 72: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	40, // 73: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	44, // 74: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	46, // 75: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	13, // 76: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	15, // 77: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	48, // 78: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	52, // 79: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	61, // 80: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	54, // 81: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	17, // 82: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	23, // 83: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	20, // 84: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	6,  // 85: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
-	65, // 86: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	67, // 87: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	38, // 88: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	4,  // 89: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
-	65, // [65:90] is the sub-list for method output_type
-	40, // [40:65] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	19, // 10: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
+	18, // 11: port67.peer.v1.Vitals.vacancy:type_name -> port67.peer.v1.Vacancy
+	20, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
+	10, // 13: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
+	20, // 14: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
+	20, // 15: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	20, // 16: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	29, // 17: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	1,  // 18: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
+	31, // 19: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	31, // 20: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	7,  // 21: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	7,  // 22: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	49, // 23: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	51, // 24: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	2,  // 25: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
+	55, // 26: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
+	59, // 27: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	55, // 28: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
+	69, // 29: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	56, // 30: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
+	70, // 31: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	63, // 32: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	62, // 33: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
+	71, // 34: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
+	72, // 35: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	72, // 36: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 37: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	57, // 38: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	8,  // 39: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	27, // 40: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	25, // 41: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	30, // 42: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	33, // 43: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	35, // 44: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	37, // 45: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	41, // 46: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	39, // 47: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	43, // 48: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	45, // 49: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	12, // 50: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	14, // 51: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	47, // 52: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	50, // 53: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	60, // 54: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	53, // 55: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	17, // 56: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	22, // 57: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	21, // 58: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	5,  // 59: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
+	64, // 60: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	66, // 61: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	37, // 62: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 63: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
+	9,  // 64: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	28, // 65: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	26, // 66: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	32, // 67: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	34, // 68: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	36, // 69: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	38, // 70: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	42, // 71: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	40, // 72: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	44, // 73: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	46, // 74: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	13, // 75: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	15, // 76: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	48, // 77: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	52, // 78: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	61, // 79: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	54, // 80: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	17, // 81: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	23, // 82: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	20, // 83: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	6,  // 84: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
+	65, // 85: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	67, // 86: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	38, // 87: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	4,  // 88: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
+	64, // [64:89] is the sub-list for method output_type
+	39, // [39:64] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }

@@ -134,8 +134,7 @@ func (z *zone) soaWith(v storage.View, serial uint32) *dnsmessage.SOAResource {
 }
 
 // serial returns the serial number, which increases exactly when a name changes
-// (design/dns.md#serial-numbers). It also increases at the end of the recovery after a restore, as on
-// nodes of earlier releases.
+// (design/dns.md#serial-numbers). It also increases at the end of the recovery after a restore.
 func (z *zone) serial(v storage.View) uint32 {
 	var highest uint64
 	for sub := range z.subnets(v.Config()) {
