@@ -202,7 +202,7 @@ dist-check:
 laptops: QUICK := -gcflags='all=-N -l'
 laptops:
 	for platform in darwin/arm64 windows/amd64; do export GOOS=$${platform%/*} GOARCH=$${platform#*/}; \
-		$(GO) build $(QUICK) -o /dev/null ./cmd/dhcpctl && $(GO) vet $(QUICK) ./cmd/dhcpctl || exit; done
+		$(GO) build $(QUICK) -o /dev/null ./cmd/dhcpctl && $(GO) vet $(QUICK) ./cmd/dhcpctl/... || exit; done
 
 packages:
 	@GO=$(GO) RELEASE=$(RELEASE) ops/deploy/build deb rpm

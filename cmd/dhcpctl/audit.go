@@ -2,6 +2,8 @@ package main
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +16,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/access"
@@ -21,29 +26,29 @@ import (
 )
 
 // auditNoun returns the commands for the audit log.
-func (t *tool) auditNoun() *cobra.Command {
-	return noun("audit", "Show who changed what, and verify exported audit records",
+func auditNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("audit", "Show who changed what, and verify exported audit records",
 		`Show who changed what, and verify exported audit records. The cluster keeps the newest
 10,000 records. For a longer history, export the records regularly.`,
-		t.auditList(), t.auditShow(), t.auditExport(), t.auditVerify())
+		auditList(inv), auditShow(inv), auditExport(inv), auditVerify(inv))
 }
 
-func (t *tool) auditList() *cobra.Command {
+func auditList(inv *invocation.Invocation) *cobra.Command {
 	var limit int32
 	req := &adminv1.ListAuditRequest{}
 	c := &cobra.Command{
 		Use: "list", Short: "List the latest changes", Long: "List the latest changes, newest first.",
-		Example: "  dhcpctl audit list\n  dhcpctl audit list --user ada --search 10.67.0.100", Args: exactly(),
+		Example: "  dhcpctl audit list\n  dhcpctl audit list --user ada --search 10.67.0.100", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if limit < 1 {
-				return usagef(c, "--limit %d: must be at least 1", limit)
+				return cli.Usagef(c, "--limit %d: must be at least 1", limit)
 			}
-			req.Stale = t.stale
+			req.Stale = inv.Stale
 			all := &adminv1.ListAuditResponse{}
-			err := pages(func(token string) (string, error) {
+			err := invocation.Pages(func(token string) (string, error) {
 				req.PageToken = token
 				req.PageSize = limit - int32(len(all.GetRecords()))
-				page, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+				page, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 					adminv1.AccessServiceClient.ListAudit, req)
 				all.Records, all.NextPageToken = append(all.GetRecords(), page.GetRecords()...), page.GetNextPageToken()
 				if len(all.GetRecords()) >= int(limit) {
@@ -54,24 +59,24 @@ func (t *tool) auditList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return t.show(all, func(wide bool) error {
-				table := columns{names: []string{
+			return inv.Show(all, func(wide bool) error {
+				table := output.Table{Columns: []string{
 					"NUMBER", "TIME", "USER", "+ROLE", "FROM", "METHOD", "SUBJECT", "OUTCOME", "+REVISION",
 					"+CHANGE", "+VALUES",
 				}}
 				for _, r := range all.GetRecords() {
-					table.add(r.GetNumber(), clock(r.GetTime()), orNone(r.GetAuthor()), roleWord(r.GetRole()), r.GetSource(),
-						r.GetMethod(), auditSubject(r), r.GetOutcome(), r.GetRevision(),
-						orNone(r.GetDescription()), describeValues(r.GetDiff()))
+					table.Add(r.GetNumber(), output.Clock(r.GetTime()), output.OrNone(r.GetAuthor()), roleWord(r.GetRole()),
+						r.GetSource(), r.GetMethod(), auditSubject(r), r.GetOutcome(), r.GetRevision(),
+						output.OrNone(r.GetDescription()), describeValues(r.GetDiff()))
 				}
-				return table.print(t.out, wide)
+				return table.Print(inv.Out, wide)
 			})
 		},
 	}
 	c.Flags().Int32Var(&limit, "limit", 50, "show at most this many records")
 	c.Flags().StringVar(&req.Author, "user", "", "only changes by this user, also through login links")
 	c.Flags().StringVar(&req.Search, "search", "", "only records that contain this text")
-	return t.reads(c)
+	return inv.Reads(c)
 }
 
 // auditSubject returns the SUBJECT column. The subject of a reservation, an account or the configuration
@@ -87,7 +92,7 @@ func auditSubject(r *adminv1.AuditRecord) string {
 	case r.GetMethod() == "AccessService/UpdateAccount" && len(r.GetDiff().GetObjects()) > 0:
 		return describeValues(r.GetDiff())
 	}
-	return orNone(r.GetSubject())
+	return output.OrNone(r.GetSubject())
 }
 
 // revisionChanges returns the CHANGES column of a revision. Unless wide is set, it names only the first two
@@ -101,65 +106,65 @@ func revisionChanges(r *adminv1.Revision, wide bool) string {
 	if rest := int(r.GetChangeCount()) - len(named); rest > 0 {
 		words += fmt.Sprintf("; %d more", rest)
 	}
-	return orNone(words)
+	return output.OrNone(words)
 }
 
-func (t *tool) auditShow() *cobra.Command {
-	return t.reads(&cobra.Command{
+func auditShow(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use: "show NUMBER", Short: "Show one change, with its old and new values",
 		Long: `Show one change, by its number in dhcpctl audit list, with its old and new values. The
 values of a large change are cut at 8 KiB. The command also lists all reservations that
 the change affected, provided that the node's history still contains the change.`,
-		Example: "  dhcpctl audit show 8812", Args: exactly("NUMBER"),
+		Example: "  dhcpctl audit show 8812", Args: cli.Exactly("NUMBER"),
 		RunE: func(c *cobra.Command, args []string) error {
 			n, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil {
-				return usagef(c, "%q is not the number of an audit record: see dhcpctl audit list", args[0])
+				return cli.Usagef(c, "%q is not the number of an audit record: see dhcpctl audit list", args[0])
 			}
-			resp, err := call(t, c, waitLong, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.GetAuditRecord, &adminv1.GetAuditRecordRequest{Number: n, Stale: t.stale})
+			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewAccessServiceClient,
+				adminv1.AccessServiceClient.GetAuditRecord, &adminv1.GetAuditRecordRequest{Number: n, Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error {
+			return inv.Show(resp, func(wide bool) error {
 				r := resp.GetRecord()
-				var p pairs
-				p.add("time", clock(r.GetTime()))
-				p.add("change", r.GetDescription())
-				p.add("user", r.GetAuthor())
-				p.add("from", r.GetSource())
-				p.add("method", r.GetMethod())
-				p.add("subject", r.GetSubject())
-				p.add("outcome", r.GetOutcome())
-				if err := p.print(t.out); err != nil {
+				var p output.Pairs
+				p.Add("time", output.Clock(r.GetTime()))
+				p.Add("change", r.GetDescription())
+				p.Add("user", r.GetAuthor())
+				p.Add("from", r.GetSource())
+				p.Add("method", r.GetMethod())
+				p.Add("subject", r.GetSubject())
+				p.Add("outcome", r.GetOutcome())
+				if err := p.Print(inv.Out); err != nil {
 					return err
 				}
-				if err := t.printValues(r.GetDiff(), wide); err != nil || len(resp.GetReservations()) == 0 {
+				if err := printValues(inv, r.GetDiff(), wide); err != nil || len(resp.GetReservations()) == 0 {
 					return err
 				}
-				fmt.Fprintln(t.out)
-				table := columns{names: []string{"RESERVATION", "CHANGE", "ADDRESS", "HOSTNAME"}}
+				fmt.Fprintln(inv.Out)
+				table := output.Table{Columns: []string{"RESERVATION", "CHANGE", "ADDRESS", "HOSTNAME"}}
 				for _, e := range resp.GetReservations() {
-					table.add(e.GetNumber(), enumWord(e.GetKind(), "RESERVATION_EVENT_KIND_"), orNone(e.GetAddress()),
-						orNone(e.GetHostname()))
+					table.Add(e.GetNumber(), enumWord(e.GetKind(), "RESERVATION_EVENT_KIND_"), output.OrNone(e.GetAddress()),
+						output.OrNone(e.GetHostname()))
 				}
-				return table.print(t.out, wide)
+				return table.Print(inv.Out, wide)
 			})
 		},
 	})
 }
 
-func (t *tool) auditExport() *cobra.Command {
+func auditExport(inv *invocation.Invocation) *cobra.Command {
 	req := &adminv1.ExportAuditRequest{}
 	c := &cobra.Command{
 		Use: "export", Short: "Export the audit records as JSON",
 		Long: `Write the audit records as JSON, one record per line, oldest first. To append new
 records to an earlier export, give the number of its last record with --after.`,
 		Example: "  dhcpctl audit export > audit.json\n  dhcpctl audit export --after 8812 >> audit.json",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			t.format = "json"
-			return t.eachRecord(c, req, func(r *adminv1.AuditRecord) error { return t.showOne(r, nil) })
+			inv.Format = "json"
+			return eachRecord(inv, c, req, func(r *adminv1.AuditRecord) error { return inv.ShowOne(r, nil) })
 		},
 	}
 	c.Flags().Uint64Var(&req.After, "after", 0, "export only records after this record number")
@@ -167,14 +172,14 @@ records to an earlier export, give the number of its last record with --after.`,
 }
 
 // eachRecord requests audit records from a node and calls f for each record.
-func (t *tool) eachRecord(c *cobra.Command, req *adminv1.ExportAuditRequest,
+func eachRecord(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ExportAuditRequest,
 	f func(*adminv1.AuditRecord) error,
 ) error {
-	conn, err := t.dial(c)
+	conn, err := inv.Dial(c)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := t.deadline(c, waitLong)
+	ctx, cancel := inv.Deadline(c, invocation.WaitLong)
 	defer cancel()
 	stream, err := adminv1.NewAccessServiceClient(conn).ExportAudit(ctx, req)
 	for err == nil {
@@ -189,7 +194,7 @@ func (t *tool) eachRecord(c *cobra.Command, req *adminv1.ExportAuditRequest,
 	return err
 }
 
-func (t *tool) auditVerify() *cobra.Command {
+func auditVerify(inv *invocation.Invocation) *cobra.Command {
 	var offline bool
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify exported audit records",
@@ -199,7 +204,7 @@ of the file are not detected, so check the record numbers in the output.
 
 With --offline, no node is contacted. A file that was completely rewritten is then
 detected only if you compare its last hashes with those that you have stored elsewhere.`,
-		Example: "  dhcpctl audit verify audit.json", Args: exactly("FILE"),
+		Example: "  dhcpctl audit verify audit.json", Args: cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			exported, err := readRecords(args[0])
 			if err != nil {
@@ -219,17 +224,17 @@ detected only if you compare its last hashes with those that you have stored els
 			}
 			last := exported[len(exported)-1]
 			if !offline {
-				if err := t.verifyInCluster(c, args[0], last); err != nil {
+				if err := verifyInCluster(inv, c, args[0], last); err != nil {
 					return err
 				}
 			}
 			if m := last.GetDiff(); m != nil {
 				remarks = append(remarks, "The last hash of the old and new values is "+m.GetHash()+".")
 			}
-			_, err = fmt.Fprintf(t.out, "records %d to %d are unchanged; the last hash is %x\n",
+			_, err = fmt.Fprintf(inv.Out, "records %d to %d are unchanged; the last hash is %x\n",
 				records[0].Number, last.GetNumber(), hashOf(last.GetHash()))
 			for _, remark := range remarks {
-				fmt.Fprintln(t.err, remark)
+				fmt.Fprintln(inv.Err, remark)
 			}
 			return err
 		},
@@ -239,16 +244,17 @@ detected only if you compare its last hashes with those that you have stored els
 }
 
 // verifyInCluster checks that the last record of a file matches the cluster's record with the same number.
-func (t *tool) verifyInCluster(c *cobra.Command, file string, last *adminv1.AuditRecord) error {
+func verifyInCluster(inv *invocation.Invocation, c *cobra.Command, file string, last *adminv1.AuditRecord,
+) error {
 	same := false
 	req := &adminv1.ExportAuditRequest{After: last.GetNumber() - 1}
-	err := t.eachRecord(c, req, func(r *adminv1.AuditRecord) error {
+	err := eachRecord(inv, c, req, func(r *adminv1.AuditRecord) error {
 		if r.GetNumber() != last.GetNumber() || hashOf(r.GetHash()) != hashOf(last.GetHash()) {
 			return nil
 		}
 		same = last.GetDiff() == nil || last.GetDiff().GetHash() == r.GetDiff().GetHash()
 		if last.GetDiff() == nil && r.GetDiff() != nil {
-			fmt.Fprintln(t.err, lacksValues(last.GetNumber()))
+			fmt.Fprintln(inv.Err, lacksValues(last.GetNumber()))
 		}
 		return nil
 	})
@@ -295,4 +301,120 @@ func storedRecord(m *adminv1.AuditRecord) access.Record {
 		},
 		Previous: hashOf(m.GetPrevious()), Hash: hashOf(m.GetHash()),
 	}
+}
+
+// valuesOf converts the values of an audit record. m may be nil.
+func valuesOf(m *adminv1.AuditDiff) access.Diff {
+	d := access.Diff{Salt: m.GetSalt(), Omitted: int(m.GetOmitted())}
+	for _, o := range m.GetObjects() {
+		object := access.DiffObject{Name: o.GetName(), Kind: o.GetKind()}
+		for _, f := range o.GetFields() {
+			field := access.DiffField{Name: f.GetField(), Before: f.GetBefore(), After: f.GetAfter()}
+			object.Fields = append(object.Fields, field)
+		}
+		d.Objects = append(d.Objects, object)
+	}
+	return d
+}
+
+// describeValues returns the VALUES column, which describes the first objects of a record.
+func describeValues(m *adminv1.AuditDiff) string {
+	const named = 2
+	if m.GetWithheld() {
+		return "only for administrators"
+	}
+	d := valuesOf(m)
+	var parts []string
+	for _, o := range d.Objects[:min(len(d.Objects), named)] {
+		parts = append(parts, o.Describe())
+	}
+	if rest := len(d.Objects) - len(parts) + d.Omitted; rest > 0 {
+		parts = append(parts, fmt.Sprintf("%d more", rest))
+	}
+	return output.OrNone(strings.Join(parts, "; "))
+}
+
+// printValues prints the old and new values of a record, if it has any.
+func printValues(inv *invocation.Invocation, m *adminv1.AuditDiff, wide bool) error {
+	if m.GetWithheld() {
+		_, err := fmt.Fprintln(inv.Out, "\nOnly administrators can read the old and new values.")
+		return err
+	}
+	if len(m.GetObjects()) == 0 {
+		return nil
+	}
+	table := output.Table{Columns: []string{"OBJECT", "CHANGE", "FIELD", "OLD", "NEW"}}
+	for _, o := range m.GetObjects() {
+		fields := o.GetFields()
+		if len(fields) == 0 {
+			fields = []*adminv1.FieldChange{{}}
+		}
+		for _, f := range fields {
+			table.Add(o.GetName(), o.GetKind(), output.OrNone(f.GetField()), output.OrNone(f.GetBefore()),
+				output.OrNone(f.GetAfter()))
+		}
+	}
+	fmt.Fprintln(inv.Out)
+	if err := table.Print(inv.Out, wide); err != nil || m.GetOmitted() == 0 {
+		return err
+	}
+	_, err := fmt.Fprintf(inv.Out, "The record is cut at %d KiB. Objects that are missing or incomplete: %d.\n",
+		access.DiffLenMax>>10, m.GetOmitted())
+	return err
+}
+
+// hashOf parses a hash of an export. An invalid hash fails verification later.
+func hashOf(text string) (hash [sha256.Size]byte) {
+	b, _ := hex.DecodeString(text)
+	copy(hash[:], b)
+	return hash
+}
+
+// verifyValues checks the chain of the values in an export, whose records have been verified. It returns
+// remarks about values that the file lacks.
+func verifyValues(records []*adminv1.AuditRecord) (remarks []string, _ error) {
+	var before *adminv1.AuditDiff
+	withheld := 0
+	for i, r := range records {
+		m := r.GetDiff()
+		switch {
+		case m == nil && before == nil:
+			continue
+		case m == nil:
+			return nil, fmt.Errorf("record %d lacks its old and new values: they were removed, or the record was "+
+				"exported by dhcpctl 1.0.0 or earlier", r.GetNumber())
+		case !intact(r) || before != nil && m.GetPrevious() != before.GetHash():
+			return nil, fmt.Errorf("the old and new values of record %d were changed", r.GetNumber())
+		case before == nil && i > 0 && hashOf(m.GetPrevious()) != [sha256.Size]byte{}:
+			remarks = append(remarks, lacksValues(records[i-1].GetNumber()))
+		}
+		if m.GetWithheld() {
+			withheld++
+		}
+		before = m
+	}
+	if withheld > 0 {
+		remarks = append(remarks,
+			fmt.Sprintf("Records whose values only an administrator can export: %d.", withheld))
+	}
+	return remarks, nil
+}
+
+// lacksValues returns the remark for a file without the values that the cluster has stored up to a record.
+func lacksValues(last uint64) string {
+	return fmt.Sprintf("Up to record %d, the file lacks the old and new values: they were removed, or these "+
+		"records were exported by dhcpctl 1.0.0 or earlier.", last)
+}
+
+// intact reports whether the values of r match their hashes.
+func intact(r *adminv1.AuditRecord) bool {
+	m := r.GetDiff()
+	d := valuesOf(m)
+	stored, digest := access.Stored{Text: d.Encode()}, hashOf(m.GetDigest())
+	matches := stored.Digest() == digest
+	if m.GetWithheld() {
+		matches = m.GetRestricted() && stored.Text == ""
+	}
+	sum := access.DiffSum(hashOf(m.GetPrevious()), hashOf(r.GetHash()), digest, m.GetRestricted())
+	return matches && sum == hashOf(m.GetHash())
 }

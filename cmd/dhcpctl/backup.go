@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -17,17 +19,23 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/cluster/logcodec"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
 	"port67/storage/backup"
 )
 
 // backupNoun returns the commands for backups.
-func (t *tool) backupNoun() *cobra.Command {
-	return noun("backup", "Create, verify and restore backups",
+func backupNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("backup", "Create, verify and restore backups",
 		`Create, verify and restore backups. A full backup is one file with the whole state of
 the cluster at one moment: leases, configuration and its history, accounts, and keys.
 Every backup is encrypted with age, and signed by the cluster's certificate authority.`,
-		t.backupCreate(), t.backupVerify(), t.needsLinux(t.backupRestore()), t.needsLinux(t.backupSchedule()))
+		backupCreate(inv), backupVerify(inv), needsLinux(inv, backupRestore(inv)),
+		needsLinux(inv, backupSchedule(inv)))
 }
 
 // encryptionFlags holds the flags that select the recipients of an encrypted backup.
@@ -49,8 +57,9 @@ func (s *encryptionFlags) request(c *cobra.Command) (*adminv1.CreateBackupReques
 	req := &adminv1.CreateBackupRequest{Recipients: slices.Clone(s.recipients)}
 	if s.passphrase == "" {
 		if len(s.recipients) == 0 {
-			return nil, usagef(c, "%s: --recipient or --passphrase-file is required: a backup contains the keys of "+
-				"the cluster, so it is always encrypted", c.CommandPath())
+			return nil, cli.Usagef(c,
+				"%s: --recipient or --passphrase-file is required: a backup contains the keys of "+
+					"the cluster, so it is always encrypted", c.CommandPath())
 		}
 		return req, nil
 	}
@@ -81,7 +90,7 @@ to restore, and anybody who has both the secret and a backup can control the clu
 age-keygen creates an identity and shows its recipient, which is the public key.`
 
 // backupCreate returns the command that downloads a backup.
-func (t *tool) backupCreate() *cobra.Command {
+func backupCreate(inv *invocation.Invocation) *cobra.Command {
 	var s encryptionFlags
 	var dir string
 	var keep int
@@ -93,31 +102,32 @@ func (t *tool) backupCreate() *cobra.Command {
 		Example: `  dhcpctl backup create port67.backup --recipient age1…
   dhcpctl backup create --directory /var/backups/port67 --keep 14 --recipient age1…
   dhcpctl backup create --directory /var/backups/port67 --incremental --recipient age1…`,
-		Args: between(0, "FILE"),
+		Args: cli.Between(0, "FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case (len(args) == 1) == (dir != ""):
-				return usagef(c, "%s: either FILE or --directory is required", c.CommandPath())
+				return cli.Usagef(c, "%s: either FILE or --directory is required", c.CommandPath())
 			case keep < 0, keep > 0 && dir == "":
-				return usagef(c, "--keep %d: must be at least 1, and requires --directory", keep)
+				return cli.Usagef(c, "--keep %d: must be at least 1, and requires --directory", keep)
 			case incremental && (dir == "" || keep > 0 || s.passphrase != ""):
-				return usagef(c, "--incremental: requires --directory and --recipient, and cannot be used with --keep "+
-					"or --passphrase-file")
+				return cli.Usagef(c,
+					"--incremental: requires --directory and --recipient, and cannot be used with --keep "+
+						"or --passphrase-file")
 			}
 			req, err := s.request(c)
 			if err != nil {
 				return err
 			}
-			req.Stale = t.stale
+			req.Stale = inv.Stale
 			name := strings.Join(args, "")
 			if err := checkNotExist(name); err != nil {
 				return err
 			}
 			var a *backup.Archive
 			if incremental {
-				name, a, err = t.fetchChanges(c, req, dir)
+				name, a, err = fetchChanges(inv, c, req, dir)
 			} else {
-				name, a, err = t.fetchBackup(c, req, name, dir)
+				name, a, err = fetchBackup(inv, c, req, name, dir)
 			}
 			if err != nil {
 				return err
@@ -127,7 +137,7 @@ func (t *tool) backupCreate() *cobra.Command {
 					return err
 				}
 			}
-			return t.showBackup(name, a, nil)
+			return showBackup(inv, name, a, nil)
 		},
 	}
 	s.flags(c)
@@ -138,7 +148,7 @@ func (t *tool) backupCreate() *cobra.Command {
 	c.Flags().BoolVar(&incremental, "incremental", false,
 		"back up only the changes since the newest backup in the directory")
 	c.Flags().SetNormalizeFunc(acceptChanges)
-	return t.reads(c)
+	return inv.Reads(c)
 }
 
 // acceptChanges reads --changes as --incremental, because backup schedule has written that flag into its
@@ -166,9 +176,9 @@ const fullBackupPause = time.Hour
 // fetchChanges writes an incremental backup with the changes since the newest backup in dir. If there is no
 // backup, or the node does not know where it ends, fetchChanges writes a full backup as the base for the next
 // changes.
-func (t *tool) fetchChanges(c *cobra.Command, req *adminv1.CreateBackupRequest, dir string,
+func fetchChanges(inv *invocation.Invocation, c *cobra.Command, req *adminv1.CreateBackupRequest, dir string,
 ) (string, *backup.Archive, error) {
-	cluster, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+	cluster, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{})
 	if err != nil {
 		return "", nil, err
@@ -180,18 +190,19 @@ func (t *tool) fetchChanges(c *cobra.Command, req *adminv1.CreateBackupRequest, 
 	for i := range newest {
 		req.After = append(req.After, &adminv1.BackupEnd{Index: newest[i].Index, Digest: newest[i].Digest})
 	}
-	name, a, err := t.fetchBackup(c, req, "", dir)
+	name, a, err := fetchBackup(inv, c, req, "", dir)
 	if status.Code(err) != codes.FailedPrecondition || len(newest) == 0 ||
 		time.Since(newest[len(newest)-1].Created) < fullBackupPause {
 		return name, a, err
 	}
 	req.After = nil
-	return t.fetchBackup(c, req, "", dir)
+	return fetchBackup(inv, c, req, "", dir)
 }
 
 // fetchBackup writes a backup to the file name or, if name is empty, to a file with a generated name in dir.
 // It returns the file's name.
-func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, name, dir string,
+func fetchBackup(inv *invocation.Invocation, c *cobra.Command, req *adminv1.CreateBackupRequest, name,
+	dir string,
 ) (_ string, a *backup.Archive, err error) {
 	if dir == "" {
 		dir = filepath.Dir(name)
@@ -205,10 +216,10 @@ func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, n
 			err = errors.Join(err, os.Remove(f.Name()))
 		}
 	}()
-	if err = errors.Join(t.receiveBackup(c, req, f), f.Sync(), f.Close()); err != nil {
+	if err = errors.Join(receiveBackup(inv, c, req, f), f.Sync(), f.Close()); err != nil {
 		return "", nil, err
 	}
-	line := t.line()
+	line := inv.Progress()
 	defer line.End()
 	a, whole, err := backup.Open(f.Name(), func(done, all int64) { line.Bar(done, all, "checked") })
 	if err != nil {
@@ -230,10 +241,11 @@ func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, n
 }
 
 // receiveBackup writes the backup that a node sends, and shows the progress on a terminal.
-func (t *tool) receiveBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, to io.Writer) error {
+func receiveBackup(inv *invocation.Invocation, c *cobra.Command, req *adminv1.CreateBackupRequest,
+	to io.Writer) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
-	conn, err := t.dial(c)
+	conn, err := inv.Dial(c)
 	if err != nil {
 		return err
 	}
@@ -241,7 +253,7 @@ func (t *tool) receiveBackup(c *cobra.Command, req *adminv1.CreateBackupRequest,
 	if err != nil {
 		return err
 	}
-	line := t.line()
+	line := inv.Progress()
 	defer line.End()
 	for received := 0; ; {
 		line.Text(fmt.Sprintf("%d MB received", received>>20))
@@ -261,51 +273,52 @@ func (t *tool) receiveBackup(c *cobra.Command, req *adminv1.CreateBackupRequest,
 }
 
 // showBackup prints the details of a backup. trial is nil if the command does not verify the backup.
-func (t *tool) showBackup(name string, a *backup.Archive, trial *trialRestore) error {
-	fields := []field{
-		{"file", scalar(name)}, {"cluster_id", scalar(a.Cluster)}, {"node", scalar(a.Node)},
-		{"version", scalar(a.Version)}, {"create_time", scalar(a.Created.Format(time.RFC3339))},
-		{"after", scalar(a.After)}, {"index", scalar(a.Index)}, {"revision", scalar(a.Revision)},
-		{"leases", scalar(a.Leases)},
-		{"digest", scalar(a.Digest)}, {"authority", scalar(a.Fingerprint())},
+func showBackup(inv *invocation.Invocation, name string, a *backup.Archive, trial *trialRestore) error {
+	fields := []output.Field{
+		{Name: "file", Value: name}, {Name: "cluster_id", Value: a.Cluster}, {Name: "node", Value: a.Node},
+		{Name: "version", Value: a.Version}, {Name: "create_time", Value: a.Created.Format(time.RFC3339)},
+		{Name: "after", Value: a.After}, {Name: "index", Value: a.Index}, {Name: "revision", Value: a.Revision},
+		{Name: "leases", Value: a.Leases},
+		{Name: "digest", Value: a.Digest}, {Name: "authority", Value: a.Fingerprint()},
 	}
 	status, wait := "", ""
 	if trial != nil {
 		reaches := trial.reaches
 		wait = trial.wait
-		fields = append(fields, field{"opened", scalar(!reaches.IsZero())})
+		fields = append(fields, output.Field{Name: "opened", Value: !reaches.IsZero()})
 		status = "signature valid; not decrypted: see --identity"
 		if !reaches.IsZero() {
-			fields = append(fields, field{"reaches", scalar(reaches.Format(time.RFC3339))})
-			status = "valid: decrypted and restored in memory, up to " + clock(timestamppb.New(reaches))
-			fields = append(fields, field{"restore_wait", scalar(wait)})
+			fields = append(fields, output.Field{Name: "reaches", Value: reaches.Format(time.RFC3339)})
+			status = "valid: decrypted and restored in memory, up to " + output.Clock(timestamppb.New(reaches))
+			fields = append(fields, output.Field{Name: "restore_wait", Value: wait})
 		}
 	}
-	holds := fmt.Sprintf("%s, configuration revision %d, log index %d", count(uint64(a.Leases), "lease"),
+	holds := fmt.Sprintf("%s, configuration revision %d, log index %d", output.Count(uint64(a.Leases), "lease"),
 		a.Revision, a.Index)
 	if a.After > 0 {
 		holds = fmt.Sprintf("changes from log index %d to %d", a.After, a.Index)
 	}
-	return t.showFields(fields, func(wide bool) error {
-		var p pairs
-		p.add("backup", name)
-		p.add("status", status)
-		p.add("cluster", a.Cluster)
-		p.add("created", fmt.Sprintf("%s by %s, version %s", clock(timestamppb.New(a.Created)), a.Node, a.Version))
-		p.add("contains", holds)
-		p.add("recovery", wait)
+	return inv.ShowFields(fields, func(wide bool) error {
+		var p output.Pairs
+		p.Add("backup", name)
+		p.Add("status", status)
+		p.Add("cluster", a.Cluster)
+		p.Add("created", fmt.Sprintf("%s by %s, version %s", output.Clock(timestamppb.New(a.Created)), a.Node,
+			a.Version))
+		p.Add("contains", holds)
+		p.Add("recovery", wait)
 		if wide || trial != nil {
-			p.add("signed by", a.Fingerprint())
+			p.Add("signed by", a.Fingerprint())
 		}
 		if wide {
-			p.add("digest", a.Digest)
+			p.Add("digest", a.Digest)
 		}
-		return p.print(t.out)
+		return p.Print(inv.Out)
 	})
 }
 
 // clusterRecoveryEnd returns the command that lets new clients get addresses after a restore.
-func (t *tool) clusterRecoveryEnd() *cobra.Command {
+func clusterRecoveryEnd(inv *invocation.Invocation) *cobra.Command {
 	var probe bool
 	c := &cobra.Command{
 		Use:   "end",
@@ -327,39 +340,39 @@ ping, which it may ignore. A device that boots gets its former address back with
 check, even if that address has gone to another device since the backup. To stop the
 checks, run the command again without --probe.`,
 		Example: "  dhcpctl cluster status\n  dhcpctl cluster recovery end --probe",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			question := "Give addresses to new clients, even if unknown devices may use them?"
 			if probe {
 				question = "Give addresses to new clients if no device answers a probe?"
 			}
-			if err := t.confirm(c, "%s", question); err != nil {
+			if err := inv.Confirm(c, "%s", question); err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.EndRecovery, &adminv1.EndRecoveryRequest{
-					ValidateOnly: t.dryRun, Probe: probe,
+					ValidateOnly: inv.DryRun, Probe: probe,
 				})
 			if err != nil {
 				return err
 			}
 			result := "recovery ended: new clients get addresses"
-			if t.dryRun {
+			if inv.DryRun {
 				result = "the recovery would end, and new clients would get addresses"
 			}
 			if probe {
 				result += " for which no device answers a probe"
 			}
-			return t.report(resp, "%s", result)
+			return inv.Report(resp, "%s", result)
 		},
 	}
 	c.Flags().BoolVar(&probe, "probe", false,
 		"check with ARP and ping that an IPv4 address is not in use before giving it to a new client")
-	return t.asks(c)
+	return inv.Asks(c)
 }
 
 // backupRestore returns the command that creates a new cluster from a backup by running port67d.
-func (t *tool) backupRestore() *cobra.Command {
+func backupRestore(inv *invocation.Invocation) *cobra.Command {
 	var keys backup.Keys
 	var node, conf, until string
 	c := &cobra.Command{
@@ -374,7 +387,7 @@ running. The data folder must be empty. During the recovery that follows, new cl
 get no address from the pools; see dhcpctl cluster status.`,
 		Example: `  dhcpctl backup restore port67.backup --identity key.txt --node /etc/port67/node.yaml
   dhcpctl backup restore port67.backup --identity key.txt --until '2026-11-24 14:02'`,
-		Args: exactly("FILE"),
+		Args: cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			command := []string{"init", "--restore", args[0]}
 			if until != "" {
@@ -399,11 +412,11 @@ get no address from the pools; see dhcpctl cluster status.`,
 				}
 			}
 			run := exec.Command(service, command...)
-			run.Stdin, run.Stdout, run.Stderr = t.in, raw(t.out), raw(t.err)
+			run.Stdin, run.Stdout, run.Stderr = inv.In, output.Raw(inv.Out), output.Raw(inv.Err)
 			err := run.Run()
 			var ended *exec.ExitError
 			if errors.As(err, &ended) {
-				return &doneError{exitRefused}
+				return invocation.Exit(invocation.ExitRefused)
 			}
 			return err
 		},
@@ -419,4 +432,93 @@ get no address from the pools; see dhcpctl cluster status.`,
 func isFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()
+}
+
+// backupVerify returns the command that verifies a backup without a node.
+func backupVerify(inv *invocation.Invocation) *cobra.Command {
+	var keys backup.Keys
+	c := &cobra.Command{
+		Use:   "verify FILE",
+		Short: "Verify a backup",
+		Long: `Verify that a backup is complete and was not changed after the cluster signed it. No
+node is needed. With --ca, also check that your own cluster signed the backup.
+
+With --identity or --passphrase-file, also decrypt the backup and restore it in memory,
+together with the incremental backups in the same directory. Do this regularly to be
+sure that you can restore. The command then also says how long a restore would close the
+pools to new clients, and why.`,
+		Example: `  dhcpctl backup verify port67.backup --ca /var/lib/port67/ca.crt
+  dhcpctl backup verify port67.backup --identity key.txt`,
+		Args: cli.Exactly("FILE"),
+		RunE: func(c *cobra.Command, args []string) error {
+			if keys.Identity != "" && keys.Passphrase != "" {
+				return cli.Usagef(c, "--identity and --passphrase-file cannot be used together")
+			}
+			a, trial, err := checkBackup(inv, args[0], keys)
+			if err == nil {
+				err = signedBy(inv, &a.Manifest)
+			}
+			if err != nil {
+				return err
+			}
+			return showBackup(inv, args[0], a, &trial)
+		},
+	}
+	keyFlags(c, &keys)
+	return c
+}
+
+// trialRestore describes the state of a backup that was restored in memory. It is zero if the backup was not
+// decrypted.
+type trialRestore struct {
+	reaches time.Time // the time of the state
+	wait    string    // how long a restore would close the pools
+}
+
+// checkBackup checks the signature of a backup. If keys are given, it also restores the backup in memory.
+func checkBackup(inv *invocation.Invocation, name string, keys backup.Keys,
+) (a *backup.Archive, trial trialRestore, err error) {
+	line := inv.Progress()
+	defer line.End()
+	watch := func(done, all int64) { line.Bar(done, all, "checked") }
+	if keys != (backup.Keys{}) {
+		r, err := backup.Restore(name, backup.RestoreOptions{Keys: keys, Decode: logcodec.Decode, Watch: watch})
+		if err != nil {
+			return nil, trial, err
+		}
+		wait := storage.RestoreWait(func(read func(storage.View)) { read(storage.ViewOf(r.State)) })
+		return r.Archive, trialRestore{reaches: r.Reaches, wait: wait}, nil
+	}
+	a, f, err := backup.Open(name, watch)
+	if err != nil {
+		return nil, trial, err
+	}
+	return a, trial, f.Close()
+}
+
+// keyFlags adds the flags for the keys that decrypt a backup.
+func keyFlags(c *cobra.Command, keys *backup.Keys) {
+	c.Flags().StringVar(&keys.Identity, "identity", "",
+		"file with an age identity (private key) to decrypt the backup")
+	c.Flags().StringVar(&keys.Passphrase, "passphrase-file", "", "file with the passphrase in its first line")
+}
+
+// signedBy returns an error if --ca is given and the backup was signed by a different CA.
+func signedBy(inv *invocation.Invocation, m *backup.Manifest) error {
+	if inv.Link.CA == "" {
+		return nil
+	}
+	authority, err := invocation.ReadPEM(inv.Link.CA)
+	if err != nil {
+		return fmt.Errorf("CA certificate: %w", err)
+	}
+	block, rest := pem.Decode(authority)
+	for block != nil && !bytes.Equal(block.Bytes, m.Authority) { // During a replacement, the file has two.
+		block, rest = pem.Decode(rest)
+	}
+	if block == nil {
+		return fmt.Errorf("signed by another cluster: its CA certificate is not %s, but has the fingerprint %s",
+			inv.Link.CA, m.Fingerprint())
+	}
+	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"filippo.io/age"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin/admintest"
 	"port67/storage/backup"
 )
@@ -46,8 +47,8 @@ func TestBackupCreate_StartsOver(t *testing.T) {
 		code       int
 		name, says string
 	}{
-		{2 * time.Hour, exitDone, "a whole one", "configuration revision"},
-		{time.Minute, exitRefused, "none", "does not know where the newest backup ends"},
+		{2 * time.Hour, invocation.ExitDone, "a whole one", "configuration revision"},
+		{time.Minute, invocation.ExitRefused, "none", "does not know where the newest backup ends"},
 	} {
 		dir := t.TempDir()
 		m := backup.Manifest{
@@ -64,7 +65,7 @@ func TestBackupCreate_StartsOver(t *testing.T) {
 		code := run([]string{
 			"--socket", socket, "backup", "create", "--directory", dir, "--changes", "--recipient",
 			identity.Recipient().String(),
-		}, terminal{in: &b, out: &said, err: &said, getenv: func(string) string { return "" }})
+		}, invocation.Terminal{In: &b, Out: &said, Err: &said, Getenv: func(string) string { return "" }})
 		if code != c.code || !strings.Contains(said.String(), c.says) || strings.Contains(said.String(), "rpc error") {
 			t.Errorf("%v after another, want %s; exit code %d:\n%s", c.old, c.name, code, said.String())
 		}

@@ -7,21 +7,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // blockNoun returns the commands for blocked devices. They are not verbs of device, because that command
 // takes any word as the name of a device.
-func (t *tool) blockNoun() *cobra.Command {
-	return noun("block", "Block devices, list them, and unblock them",
+func blockNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("block", "Block devices, list them, and unblock them",
 		"A blocked device gets no answer from any node. Each block is a class in the configuration.",
-		t.blockAdd(), t.blockList(), t.blockDelete())
+		blockAdd(inv), blockList(inv), blockDelete(inv))
 }
 
 // blockAdd returns the command that keeps a device from being answered.
-func (t *tool) blockAdd() *cobra.Command {
+func blockAdd(inv *invocation.Invocation) *cobra.Command {
 	req := &adminv1.DraftDeviceBlockRequest{}
-	c := t.blockCommand(req, "blocked", &cobra.Command{
+	c := blockCommand(inv, req, "blocked", &cobra.Command{
 		Use:   "add NAME",
 		Short: "Block a device, so that it gets no address",
 		Long: `Block a device, so that no node answers it, even if it has a reservation. The command adds
@@ -39,8 +43,8 @@ a file elsewhere, add the class to that file too: the command prints it.`,
 }
 
 // blockDelete returns the command that removes a block.
-func (t *tool) blockDelete() *cobra.Command {
-	return t.blockCommand(&adminv1.DraftDeviceBlockRequest{Unblock: true}, "unblocked", &cobra.Command{
+func blockDelete(inv *invocation.Invocation) *cobra.Command {
+	return blockCommand(inv, &adminv1.DraftDeviceBlockRequest{Unblock: true}, "unblocked", &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Remove the block of a device",
 		Long: `Remove the class that dhcpctl block add has added to the configuration. NAME is as in
@@ -50,41 +54,42 @@ that command, or the CLASS that dhcpctl block list -o wide shows.`,
 }
 
 // blockCommand makes c apply the draft that req asks for. done is the word for its result.
-func (t *tool) blockCommand(req *adminv1.DraftDeviceBlockRequest, done string, c *cobra.Command,
+func blockCommand(inv *invocation.Invocation, req *adminv1.DraftDeviceBlockRequest, done string,
+	c *cobra.Command,
 ) *cobra.Command {
-	var e edit
-	c.Args = exactly("NAME")
+	var e configchange.Flags
+	c.Args = cli.Exactly("NAME")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		req.Device = args[0]
-		draft, err := call(t, c, waitLong, adminv1.NewDeviceServiceClient,
+		draft, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewDeviceServiceClient,
 			adminv1.DeviceServiceClient.DraftDeviceBlock, req)
 		if err != nil {
 			return err
 		}
 		for _, note := range draft.GetNotes() {
-			fmt.Fprintf(t.err, "note: %s\n", note)
+			fmt.Fprintf(inv.Err, "note: %s\n", note)
 		}
-		name, source := "device "+draft.GetBlock().GetKey(), e.basedOn(c, draft)
-		e.comment = cmp.Or(e.comment, draft.GetComment())
-		return t.replaceConfigAs(c, &e, name, source, name+" "+done)
+		name, source := "device "+draft.GetBlock().GetKey(), e.BasedOn(c, draft)
+		e.Comment = cmp.Or(e.Comment, draft.GetComment())
+		return configchange.ApplyAs(inv, c, &e, name, source, name+" "+done)
 	}
-	e.flags(c.Flags())
-	return t.asks(c)
+	e.AddTo(c.Flags())
+	return inv.Asks(c)
 }
 
 // blockList returns the command that lists the blocked devices.
-func (t *tool) blockList() *cobra.Command {
+func blockList(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the blocked devices",
 		Long: `List the devices that dhcpctl block add or the console has blocked, with the reasons.
 dhcpctl audit list shows who has blocked a device, and when. The command needs no quorum.`,
 		Example: "  dhcpctl block list",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			all := &adminv1.ListDeviceBlocksResponse{}
-			err := pages(func(token string) (string, error) {
-				page, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient,
+			err := invocation.Pages(func(token string) (string, error) {
+				page, err := invocation.Call(inv, c, adminv1.NewDeviceServiceClient,
 					adminv1.DeviceServiceClient.ListDeviceBlocks,
 					&adminv1.ListDeviceBlocksRequest{PageSize: leasePage, PageToken: token})
 				all.Blocks = append(all.Blocks, page.GetBlocks()...)
@@ -93,13 +98,13 @@ dhcpctl audit list shows who has blocked a device, and when. The command needs n
 			if err != nil {
 				return err
 			}
-			return t.show(all, func(wide bool) error {
-				table := columns{names: []string{"NAME", "HARDWARE", "DUID", "+CLASS", "REASON"}}
+			return inv.Show(all, func(wide bool) error {
+				table := output.Table{Columns: []string{"NAME", "HARDWARE", "DUID", "+CLASS", "REASON"}}
 				for _, b := range all.GetBlocks() {
-					table.add(orNone(b.GetName()), orNone(strings.Join(b.GetHardwareAddresses(), ",")),
-						orNone(strings.Join(b.GetDuids(), ",")), b.GetClass(), orNone(b.GetReason()))
+					table.Add(output.OrNone(b.GetName()), output.OrNone(strings.Join(b.GetHardwareAddresses(), ",")),
+						output.OrNone(strings.Join(b.GetDuids(), ",")), b.GetClass(), output.OrNone(b.GetReason()))
 				}
-				return t.list(&table, wide, "no blocked devices")
+				return inv.List(&table, wide, "no blocked devices")
 			})
 		},
 	}

@@ -17,8 +17,7 @@ func TestBook_AreUnderstood(t *testing.T) {
 		t.Fatalf("%d commands, %v", len(all), err)
 	}
 	for _, c := range all {
-		tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-		if err := doctest.Check(tool.root(), c); err != nil {
+		if err := doctest.Check(commandTree(), c); err != nil {
 			t.Errorf("%s: dhcpctl %q: %v", c.Place, c.Words, err)
 		}
 	}
@@ -26,8 +25,7 @@ func TestBook_AreUnderstood(t *testing.T) {
 
 // TestHelp checks that docs/dhcpctl.md matches the help texts, so that changes to them are reviewed.
 func TestHelp(t *testing.T) {
-	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	if err := doctest.Reference(tool.root(), "../../docs", updating()); err != nil {
+	if err := doctest.Reference(commandTree(), "../../docs", updating()); err != nil {
 		t.Error(err)
 	}
 }

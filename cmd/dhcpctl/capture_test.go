@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/diag/tap"
@@ -52,7 +53,7 @@ func TestCapture(t *testing.T) {
 		code := make(chan int, 1)
 		go func() {
 			code <- run(append([]string{"--socket", socket, "capture", "--count", "2"}, test.args...),
-				terminal{in: strings.NewReader(""), out: &stdout, err: stderr, getenv: func(string) string { return "" }})
+				invocation.Terminal{In: strings.NewReader(""), Out: &stdout, Err: stderr, Getenv: func(string) string { return "" }})
 			_ = stderr.Close()
 		}()
 		lines := bufio.NewReader(said)
@@ -65,7 +66,7 @@ func TestCapture(t *testing.T) {
 		if last, err := io.ReadAll(lines); err != nil || string(last) != "2 messages, 0 more dropped\n" {
 			t.Errorf("%s: at the end %q, %v", name, last, err)
 		}
-		if c := <-code; c != exitDone {
+		if c := <-code; c != invocation.ExitDone {
 			t.Errorf("%s: exit code %d", name, c)
 		}
 		got := stdout.String()
@@ -105,7 +106,7 @@ func TestCapture_OtherNodes(t *testing.T) {
 		t.Helper()
 		r, w := io.Pipe()
 		go func() {
-			run(args, terminal{in: strings.NewReader(""), out: w, err: w, getenv: func(name string) string {
+			run(args, invocation.Terminal{In: strings.NewReader(""), Out: w, Err: w, Getenv: func(name string) string {
 				return map[string]string{"XDG_CONFIG_HOME": home}[name]
 			}})
 			_ = w.Close()

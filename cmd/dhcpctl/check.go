@@ -12,6 +12,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
 )
@@ -51,8 +54,8 @@ type checkResult struct {
 
 // checkNoun returns the commands for monitoring systems. They also report their own errors in the plugin
 // format.
-func (t *tool) checkNoun() *cobra.Command {
-	c := noun("check", "Check the cluster from a monitoring system",
+func checkNoun(inv *invocation.Invocation) *cobra.Command {
+	c := cli.Noun("check", "Check the cluster from a monitoring system",
 		`Check the cluster from Nagios, Icinga, Checkmk and other systems that run monitoring
 plugins. A check prints one line with performance data. The exit code is 0 for OK, 1 for
 WARNING, 2 for CRITICAL, and 3 for UNKNOWN. The state is CRITICAL if no node answers,
@@ -60,35 +63,36 @@ and UNKNOWN if the check cannot be run for another reason.
 
 -o nagios is the default for checks; -o json and -o yaml print the same result for
 programs.`,
-		t.checkPools(), t.checkCluster())
+		checkPools(inv), checkCluster(inv))
 	c.RunE = func(c *cobra.Command, args []string) error {
-		return t.printResult(unknownResult(nounOnly(c, args)))
+		return printResult(inv, unknownResult(cli.NounOnly(c, args)))
 	}
-	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return t.printResult(unknownResult(err)) })
+	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return printResult(inv, unknownResult(err)) })
 	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
-		if t.format == "nagios" {
-			t.format = "table"
+		if inv.Format == "nagios" {
+			inv.Format = "table"
 		}
-		if err := t.checkFlags(c); err != nil {
-			return t.printResult(unknownResult(err))
+		if err := inv.CheckFlags(c); err != nil {
+			return printResult(inv, unknownResult(err))
 		}
 		return nil
 	}
 	return c
 }
 
-// check sets up c as a monitoring check without arguments.
-func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checkResult, error)) *cobra.Command {
+// asCheck sets up c as a monitoring check without arguments.
+func asCheck(inv *invocation.Invocation, c *cobra.Command, run func(*cobra.Command) (checkResult, error),
+) *cobra.Command {
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := exactly()(c, args); err != nil {
-			return t.printResult(unknownResult(err))
+		if err := cli.Exactly()(c, args); err != nil {
+			return printResult(inv, unknownResult(err))
 		}
 		out, err := run(c)
 		if err != nil {
-			out = t.errorResult(err)
+			out = errorResult(inv, err)
 		}
-		return t.printResult(out)
+		return printResult(inv, out)
 	}
 	return c
 }
@@ -98,35 +102,35 @@ func unknownResult(err error) checkResult { return checkResult{level: levelUnkno
 
 // errorResult converts an error into a result. The result is CRITICAL if no node answers, because clients may
 // be affected, and UNKNOWN otherwise.
-func (t *tool) errorResult(err error) checkResult {
-	if _, ok := errors.AsType[*usageError](err); ok {
+func errorResult(inv *invocation.Invocation, err error) checkResult {
+	if _, ok := errors.AsType[*cli.UsageError](err); ok {
 		return unknownResult(err)
 	}
-	out := checkResult{level: levelUnknown, text: t.link.describeError(err)}
+	out := checkResult{level: levelUnknown, text: inv.Link.DescribeError(err)}
 	code := status.Code(err)
-	if (code == codes.Unavailable || code == codes.DeadlineExceeded) && t.link.trustErr.Load() == nil {
+	if (code == codes.Unavailable || code == codes.DeadlineExceeded) && !inv.Link.Untrusted() {
 		out.level = levelCritical
 	}
 	return out
 }
 
 // printResult prints the result of a check, and returns an error with its exit code unless the result is OK.
-func (t *tool) printResult(c checkResult) error {
-	err := t.showFields([]field{
-		{"state", scalar(c.level.String())}, {"exit_code", scalar(int(c.level))}, {"text", scalar(c.text)},
-		{"performance", scalar(strings.Join(c.data, " "))},
+func printResult(inv *invocation.Invocation, c checkResult) error {
+	err := inv.ShowFields([]output.Field{
+		{Name: "state", Value: c.level.String()}, {Name: "exit_code", Value: int(c.level)},
+		{Name: "text", Value: c.text}, {Name: "performance", Value: strings.Join(c.data, " ")},
 	}, func(bool) error {
 		line := "DHCP " + c.level.String() + " - " + strings.NewReplacer("|", "/", "\n", " ").Replace(c.text)
 		if len(c.data) > 0 {
 			line += " | " + strings.Join(c.data, " ")
 		}
-		_, err := fmt.Fprintln(t.out, line)
+		_, err := fmt.Fprintln(inv.Out, line)
 		return err
 	})
 	if err != nil || c.level == levelOK {
 		return err
 	}
-	return &doneError{int(c.level)}
+	return invocation.Exit(int(c.level))
 }
 
 // The default thresholds for pool usage, in percent.
@@ -136,9 +140,9 @@ const (
 )
 
 // checkPools returns the command that checks pool usage.
-func (t *tool) checkPools() *cobra.Command {
+func checkPools(inv *invocation.Invocation) *cobra.Command {
 	var warning, critical, subnet string
-	c := t.check(&cobra.Command{
+	c := asCheck(inv, &cobra.Command{
 		Use:   "pools",
 		Short: "Check how full the pools are",
 		Long: `Check how full the IPv4, IPv6 and prefix pools are. The result names the fullest pools.
@@ -155,13 +159,13 @@ quorum.`,
 	}, func(c *cobra.Command) (checkResult, error) {
 		limits, err := parseLimits(warning, critical)
 		if err != nil {
-			return checkResult{}, usagef(c, "%v", err)
+			return checkResult{}, cli.Usagef(c, "%v", err)
 		}
-		list, err := t.checkedSubnets(c, subnet)
+		list, err := checkedSubnets(inv, c, subnet)
 		if err != nil {
 			return checkResult{}, err
 		}
-		st, err := t.judgedStatus(c)
+		st, err := judgedStatus(inv, c)
 		if err != nil {
 			return checkResult{}, err
 		}
@@ -176,17 +180,17 @@ quorum.`,
 }
 
 // checkedSubnets returns the subnet with this prefix or name, or all subnets if subnet is empty.
-func (t *tool) checkedSubnets(c *cobra.Command, subnet string) ([]*adminv1.Subnet, error) {
+func checkedSubnets(inv *invocation.Invocation, c *cobra.Command, subnet string) ([]*adminv1.Subnet, error) {
 	if subnet == "" {
-		all, err := t.allSubnets(c, true)
+		all, err := allSubnets(inv, c, true)
 		return all.GetSubnets(), err
 	}
-	one, err := call(t, c, waitDefault, adminv1.NewSubnetServiceClient,
+	one, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient,
 		adminv1.SubnetServiceClient.GetSubnet, &adminv1.GetSubnetRequest{Prefix: subnet, Stale: true})
 	if s := status.Convert(err); s.Code() == codes.NotFound {
-		err = usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
+		err = cli.Usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
 	} else if s.Code() == codes.InvalidArgument {
-		err = usagef(c, "--subnet: %s", strings.TrimPrefix(s.Message(), "prefix: "))
+		err = cli.Usagef(c, "--subnet: %s", strings.TrimPrefix(s.Message(), "prefix: "))
 	}
 	return []*adminv1.Subnet{one.GetSubnet()}, err
 }
@@ -296,8 +300,8 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 		full = len(all)
 	}
 	if full == 0 {
-		out.text = fmt.Sprintf("%s, the fullest is %s with %d%%", count(uint64(len(all)), "pool"), all[0].name,
-			all[0].share)
+		out.text = fmt.Sprintf("%s, the fullest is %s with %d%%", output.Count(uint64(len(all)), "pool"),
+			all[0].name, all[0].share)
 		return out
 	}
 	out.level = levelWarning
@@ -311,13 +315,14 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 	if more := full - len(named); more > 0 {
 		named = append(named, fmt.Sprintf("and %d more", more))
 	}
-	out.text = fmt.Sprintf("%d of %s nearly full: %s", full, count(uint64(len(all)), "pool"), joinList(named))
+	out.text = fmt.Sprintf("%d of %s nearly full: %s", full, output.Count(uint64(len(all)), "pool"),
+		output.Join(named))
 	return out
 }
 
 // checkCluster returns the command that reports the verdict of the nodes.
-func (t *tool) checkCluster() *cobra.Command {
-	return t.check(&cobra.Command{
+func checkCluster(inv *invocation.Invocation) *cobra.Command {
+	return asCheck(inv, &cobra.Command{
 		Use:   "cluster",
 		Short: "Check for any problem of the cluster",
 		Long: `Check for any problem of the cluster. The state is the highest severity in dhcpctl alarm
@@ -326,12 +331,12 @@ risk or incomplete. Notices and muted alarms are OK. The most urgent problem is 
 its remedy. If the state is OK, -o wide adds when a new client last got an address.`,
 		Example: "  dhcpctl check cluster -o nagios",
 	}, func(c *cobra.Command) (checkResult, error) {
-		st, err := t.judgedStatus(c)
+		st, err := judgedStatus(inv, c)
 		if err != nil {
 			return checkResult{}, err
 		}
 		out := clusterResult(st)
-		if t.format == "wide" {
+		if inv.Format == "wide" {
 			out.text += confirmationOf(st.GetProblems())
 		}
 		return out, nil

@@ -9,6 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
 )
@@ -17,22 +20,22 @@ import (
 const digestLenShown = 16
 
 // clusterNoun returns the commands for the cluster as a whole.
-func (t *tool) clusterNoun() *cobra.Command {
-	return noun("cluster", "Show the cluster, and change its members",
+func clusterNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("cluster", "Show the cluster, and change its members",
 		"Show the state of the cluster, add and remove nodes, and change the leader.",
-		t.clusterStatus(), t.clusterToken(), t.clusterRemove(), t.clusterTransfer(), t.clusterTakeOver(),
-		t.clusterForgetOld(), t.clusterAdvanceTime(), t.authorityNoun(),
-		noun("recovery", "End the recovery after a restore or a take-over early",
+		clusterStatus(inv), clusterToken(inv), clusterRemove(inv), clusterTransfer(inv), clusterTakeOver(inv),
+		clusterForgetOld(inv), clusterAdvanceTime(inv), authorityNoun(inv),
+		cli.Noun("recovery", "End the recovery after a restore or a take-over early",
 			`End the recovery early. The recovery is the period after a restore, or after a take-over
 that may lack leases, in which new clients get no address from the pools.`,
-			t.clusterRecoveryEnd()),
-		noun("upgrade", "Run an upgrade, show its progress, and finish it",
+			clusterRecoveryEnd(inv)),
+		cli.Noun("upgrade", "Run an upgrade, show its progress, and finish it",
 			"Run a rolling upgrade, show its progress, wait before the next node, and finish the upgrade.",
-			t.clusterUpgradeStatus(), t.clusterUpgradeRun(), t.clusterUpgradeWait(), t.clusterUpgradeFinalize()))
+			clusterUpgradeStatus(inv), clusterUpgradeRun(inv), clusterUpgradeWait(inv), clusterUpgradeFinalize(inv)))
 }
 
 // clusterStatus returns the command that shows the members, the leader and the quorum as one node sees them.
-func (t *tool) clusterStatus() *cobra.Command {
+func clusterStatus(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the quorum, the leader and all nodes",
@@ -48,31 +51,25 @@ granted or renewed in the last ten minutes. Nodes that have applied the same log
 must have the same digest.`,
 		Example: `  dhcpctl cluster status
   dhcpctl cluster status -o json | jq .failure_tolerance`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			st, err := t.judgedStatus(c)
+			st, err := judgedStatus(inv, c)
 			if err != nil {
 				return err
 			}
-			return t.show(st, func(wide bool) error { return t.statusForPeople(st, wide) })
+			return inv.Show(st, func(wide bool) error { return statusForPeople(inv, st, wide) })
 		},
 	}
 }
 
-// status fetches the cluster status as the connected node sees it.
-func (t *tool) status(c *cobra.Command) (*adminv1.GetStatusResponse, error) {
-	return call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
-		&adminv1.GetStatusRequest{})
-}
-
 // hasLevel reports whether the cluster is known to have reached a feature level.
-func (t *tool) hasLevel(c *cobra.Command, level uint32) bool {
-	st, err := t.status(c)
+func hasLevel(inv *invocation.Invocation, c *cobra.Command, level uint32) bool {
+	st, err := inv.Status(c)
 	return err == nil && st.GetLevel() >= level
 }
 
 // statusForPeople prints the cluster status in human-readable form.
-func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
+func statusForPeople(inv *invocation.Invocation, st *adminv1.GetStatusResponse, wide bool) error {
 	leader := "none known"
 	if st.GetLeaderId() != "" {
 		leader = nameOr(st.GetLeaderName(), st.GetLeaderId())
@@ -83,54 +80,54 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	} else if st.GetRevision() == 0 {
 		config = "unknown until this node has applied the log"
 	}
-	var p pairs
-	p.add("cluster", st.GetClusterId())
-	p.add("answered by", nameOr(st.GetNodeName(), st.GetNodeId()))
-	p.add("leader", fmt.Sprintf("%s, term %d", leader, st.GetTerm()))
-	p.add("quorum", st.GetQuorumMargin())
+	var p output.Pairs
+	p.Add("cluster", st.GetClusterId())
+	p.Add("answered by", nameOr(st.GetNodeName(), st.GetNodeId()))
+	p.Add("leader", fmt.Sprintf("%s, term %d", leader, st.GetTerm()))
+	p.Add("quorum", st.GetQuorumMargin())
 	addAddressLoss(&p, st)
 	addLosses(&p, st)
 	if checks.IsPair(st.GetNodes()) && st.GetHasQuorum() {
-		p.add("two nodes", checks.PairAdvice)
+		p.Add("two nodes", checks.PairAdvice)
 	}
-	p.add("log", logProgress(st))
+	p.Add("log", logProgress(st))
 	digest := st.GetDigest()
 	if !wide && len(digest) > digestLenShown {
 		digest = digest[:digestLenShown]
 	}
-	p.add("digest", digest)
-	p.add("config", config)
+	p.Add("digest", digest)
+	p.Add("config", config)
 	if st.GetRecovery() != "" {
 		until := "until `dhcpctl cluster recovery end`"
 		if st.GetRecoveryEndTime() != nil {
-			until = "until " + clock(st.GetRecoveryEndTime())
+			until = "until " + output.Clock(st.GetRecoveryEndTime())
 		}
-		p.add("recovery", st.GetRecovery()+", "+until)
+		p.Add("recovery", st.GetRecovery()+", "+until)
 	}
 	if old := st.GetOldNodes(); len(old) > 0 {
-		p.add("old nodes", strings.Join(old, ", ")+"; when their old data is wiped: dhcpctl cluster forget-old")
+		p.Add("old nodes", strings.Join(old, ", ")+"; when their old data is wiped: dhcpctl cluster forget-old")
 	}
 	for i, a := range st.GetProblems().GetAlarms() {
 		if i == problemsShownMax && !wide {
-			p.add("problem", "and more: dhcpctl alarm list")
+			p.Add("problem", "and more: dhcpctl alarm list")
 			break
 		}
-		p.add("problem", cmp.Or(a.GetDetails(), a.GetTitle())+" ("+severityWord(a)+")")
+		p.Add("problem", cmp.Or(a.GetDetails(), a.GetTitle())+" ("+severityWord(a)+")")
 	}
 	if wide {
-		p.add("feature level", fmt.Sprint(st.GetLevel()))
-		p.add("bucket epoch", fmt.Sprint(st.GetBucketEpoch()))
-		p.add("cluster clock", fmt.Sprint(st.GetClusterClock()))
+		p.Add("feature level", fmt.Sprint(st.GetLevel()))
+		p.Add("bucket epoch", fmt.Sprint(st.GetBucketEpoch()))
+		p.Add("cluster clock", fmt.Sprint(st.GetClusterClock()))
 	}
-	if err := p.print(t.out); err != nil {
+	if err := p.Print(inv.Out); err != nil {
 		return err
 	}
-	fmt.Fprintln(t.out)
-	if err := t.nodeTable(st.GetNodes(), wide); err != nil {
+	fmt.Fprintln(inv.Out)
+	if err := nodeTable(inv, st.GetNodes(), wide); err != nil {
 		return err
 	}
 	if words := checks.WayBack(st); words != "" {
-		fmt.Fprintln(t.err, "\nThe quorum is lost: "+words)
+		fmt.Fprintln(inv.Err, "\nThe quorum is lost: "+words)
 	}
 	return nil
 }
@@ -152,7 +149,7 @@ func nameOr(name, id string) string {
 }
 
 // clusterToken returns the command that creates a join token.
-func (t *tool) clusterToken() *cobra.Command {
+func clusterToken(inv *invocation.Invocation) *cobra.Command {
 	var valid time.Duration
 	c := &cobra.Command{
 		Use:   "token",
@@ -160,36 +157,36 @@ func (t *tool) clusterToken() *cobra.Command {
 		Long: `Create a token with which one new node can join the cluster, and show the command to run
 on that node. Keep the token secret: anybody who has it can add a node to the cluster.`,
 		Example: "  dhcpctl cluster token\n  dhcpctl cluster token --valid-for 10m -o json | jq -r .token",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.CreateToken, &adminv1.CreateTokenRequest{
-					ValidFor: durationpb.New(valid), ValidateOnly: t.dryRun,
+					ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
 				})
 			if err != nil {
 				return err
 			}
-			if t.dryRun {
-				return t.report(resp, "a token valid for %s", shortSpan(valid))
+			if inv.DryRun {
+				return inv.Report(resp, "a token valid for %s", output.ShortSpan(valid))
 			}
-			return t.show(resp, func(bool) error {
+			return inv.Show(resp, func(bool) error {
 				address := "ADDRESS"
 				if len(resp.GetJoinAddresses()) > 0 {
 					address = resp.GetJoinAddresses()[0]
 				}
-				fmt.Fprintf(t.out, "%s\n\nOn the new node, before %s:\n  port67d join --token %s %s\n",
-					resp.GetToken(), clock(resp.GetExpireTime()), resp.GetToken(), address)
+				fmt.Fprintf(inv.Out, "%s\n\nOn the new node, before %s:\n  port67d join --token %s %s\n",
+					resp.GetToken(), output.Clock(resp.GetExpireTime()), resp.GetToken(), address)
 				return nil
 			})
 		},
 	}
 	c.Flags().DurationVar(&valid, "valid-for", time.Hour, "how long the token can be used, at most 168h")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
 // clusterRemove returns the command that removes a node from the cluster.
-func (t *tool) clusterRemove() *cobra.Command {
-	return t.asks(&cobra.Command{
+func clusterRemove(inv *invocation.Invocation) *cobra.Command {
+	return inv.Asks(&cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove a node permanently",
 		Long: `Remove a node from the cluster permanently, whether it is running or lost. NODE is a
@@ -202,10 +199,10 @@ of its removal, and keeps answering clients from its outdated copy of the leases
 
 The command is refused if the cluster would lose its quorum.`,
 		Example: "  dhcpctl node drain n3\n  dhcpctl cluster remove n3",
-		Args:    exactly("NODE"),
+		Args:    cli.Exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			// Remove the node by ID, in case another node joins under the same name while the prompt is open.
-			n, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetNode,
+			n, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetNode,
 				&adminv1.GetNodeRequest{Node: args[0]})
 			if err != nil {
 				return err
@@ -216,57 +213,59 @@ The command is refused if the cluster would lose its quorum.`,
 				warning = "; make sure that it is switched off, because a node that is cut off keeps answering clients"
 			}
 			remove := func(validateOnly bool) (*adminv1.RemoveNodeResponse, error) {
-				return call(t, c, waitLong, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.RemoveNode,
+				return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
+					adminv1.ClusterServiceClient.RemoveNode,
 					&adminv1.RemoveNodeRequest{Node: n.GetNode().GetId(), ValidateOnly: validateOnly})
 			}
-			asked := t.interactive && !t.yes && !t.dryRun
+			asked := inv.Interactive && !inv.Yes && !inv.DryRun
 			if asked {
 				resp, _ := remove(true) // The real call reports a refusal.
-				t.warn(resp.GetWarnings())
+				warn(inv, resp.GetWarnings())
 			}
-			if err := t.confirm(c, "Remove node %s from the cluster permanently?%s", args[0], question); err != nil {
+			if err := inv.Confirm(c, "Remove node %s from the cluster permanently?%s", args[0], question); err != nil {
 				return err
 			}
-			resp, err := remove(t.dryRun)
+			resp, err := remove(inv.DryRun)
 			if err != nil {
 				return err
 			}
 			if !asked {
-				t.warn(resp.GetWarnings())
+				warn(inv, resp.GetWarnings())
 			}
-			return t.report(resp, "node %s (%s) removed%s", resp.GetNode().GetName(), resp.GetNode().GetId(), warning)
+			return inv.Report(resp, "node %s (%s) removed%s", resp.GetNode().GetName(), resp.GetNode().GetId(),
+				warning)
 		},
 	})
 }
 
 // clusterTransfer returns the command that transfers leadership.
-func (t *tool) clusterTransfer() *cobra.Command {
-	return t.changes(&cobra.Command{
+func clusterTransfer(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Make another node the leader",
 		Long: `Make NODE the leader. Without NODE, the best suited follower becomes the leader.
 Clients are not affected. A witness, a drained node, and a node that reaches fewer nodes
 than another pass the leadership on again.`,
 		Example: "  dhcpctl cluster transfer\n  dhcpctl cluster transfer n2",
-		Args:    between(0, "NODE"),
+		Args:    cli.Between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			req := &adminv1.TransferLeadershipRequest{Node: strings.Join(args, ""), ValidateOnly: t.dryRun}
-			resp, err := call(t, c, waitLong, adminv1.NewClusterServiceClient,
+			req := &adminv1.TransferLeadershipRequest{Node: strings.Join(args, ""), ValidateOnly: inv.DryRun}
+			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.TransferLeadership, req)
 			if err != nil {
 				return err
 			}
 			if resp.GetLeader() == nil {
-				return t.report(resp, "leadership transferred; this node does not know the new leader yet")
+				return inv.Report(resp, "leadership transferred; this node does not know the new leader yet")
 			}
-			return t.report(resp, "leader is %s", resp.GetLeader().GetName())
+			return inv.Report(resp, "leader is %s", resp.GetLeader().GetName())
 		},
 	})
 }
 
 // clusterAdvanceTime returns the command that moves cluster time forward.
-func (t *tool) clusterAdvanceTime() *cobra.Command {
-	return t.asks(&cobra.Command{
+func clusterAdvanceTime(inv *invocation.Invocation) *cobra.Command {
+	return inv.Asks(&cobra.Command{
 		Use:   "advance-time DURATION",
 		Short: "Expire leases earlier after an outage of the whole cluster",
 		Long: `Move cluster time forward. This cannot be undone. While the whole cluster is down,
@@ -279,33 +278,33 @@ it. Therefore run the command right after the cluster has started. All nodes mus
 running and connected. If a node is cut off during the command, the command names the
 node. Reconnect that node or switch it off, and do not repeat the command.`,
 		Example: "  dhcpctl cluster advance-time 6h --dry-run\n  dhcpctl cluster advance-time 6h",
-		Args:    exactly("DURATION"),
+		Args:    cli.Exactly("DURATION"),
 		RunE: func(c *cobra.Command, args []string) error {
 			by, err := time.ParseDuration(args[0])
 			if err != nil {
-				return usagef(c, "DURATION %s: must be a number with a unit, as in 90m or 6h", args[0])
+				return cli.Usagef(c, "DURATION %s: must be a number with a unit, as in 90m or 6h", args[0])
 			}
 			req := &adminv1.AdvanceTimeRequest{By: durationpb.New(by), ValidateOnly: true}
-			resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.AdvanceTime, req)
 			if err != nil {
 				return err
 			}
-			err = t.confirm(c, "Move cluster time forward by %s? %s will expire at once.", shortSpan(by),
-				count(resp.GetExpiredLeases(), "bound lease"))
+			err = inv.Confirm(c, "Move cluster time forward by %s? %s will expire at once.", output.ShortSpan(by),
+				output.Count(resp.GetExpiredLeases(), "bound lease"))
 			if err != nil {
 				return err
 			}
-			if !t.dryRun {
+			if !inv.DryRun {
 				req.ValidateOnly = false
-				resp, err = call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+				resp, err = invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 					adminv1.ClusterServiceClient.AdvanceTime, req)
 				if err != nil {
 					return err
 				}
 			}
-			return t.report(resp, "cluster time moved forward by %s; %s expired", shortSpan(by),
-				count(resp.GetExpiredLeases(), "bound lease"))
+			return inv.Report(resp, "cluster time moved forward by %s; %s expired", output.ShortSpan(by),
+				output.Count(resp.GetExpiredLeases(), "bound lease"))
 		},
 	})
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -21,8 +23,11 @@ const completionTimeout = 3 * time.Second
 // completer is the function that cobra calls to get completions.
 type completer = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective)
 
+// lister lists the candidates for a word that starts with begin.
+type lister = func(inv *invocation.Invocation, c *cobra.Command, begin string) ([]string, error)
+
 // completionCommand returns the command that prints a shell completion script.
-func (t *tool) completionCommand() *cobra.Command {
+func completionCommand(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish",
 		Short: "Print a shell completion script",
@@ -33,17 +38,17 @@ revisions.`,
   dhcpctl completion zsh > "${fpath[1]}/_dhcpctl"
   dhcpctl completion fish > ~/.config/fish/completions/dhcpctl.fish`,
 		ValidArgs: []string{"bash", "zsh", "fish"},
-		Args:      exactly("bash, zsh or fish"),
+		Args:      cli.Exactly("bash, zsh or fish"),
 		RunE: func(c *cobra.Command, args []string) error {
 			switch args[0] {
 			case "bash":
-				return c.Root().GenBashCompletionV2(t.out, true)
+				return c.Root().GenBashCompletionV2(inv.Out, true)
 			case "zsh":
-				return c.Root().GenZshCompletion(t.out)
+				return c.Root().GenZshCompletion(inv.Out)
 			case "fish":
-				return c.Root().GenFishCompletion(t.out, true)
+				return c.Root().GenFishCompletion(inv.Out, true)
 			}
-			return usagef(c, "completion %s: must be bash, zsh or fish", args[0])
+			return cli.Usagef(c, "completion %s: must be bash, zsh or fish", args[0])
 		},
 	}
 }
@@ -54,22 +59,22 @@ func asksForCompletions(arg string) bool {
 	return arg == cobra.ShellCompRequestCmd || arg == cobra.ShellCompNoDescRequestCmd
 }
 
-// complete adds completions to a command and its subcommands. Arguments are recognized by their name in the
-// usage line, and flags by the flag name. Existing completions are kept.
-func (t *tool) complete(c *cobra.Command) {
+// addCompletions adds completions to a command and its subcommands. Arguments are recognized by their name in
+// the usage line, and flags by the flag name. Existing completions are kept.
+func addCompletions(inv *invocation.Invocation, c *cobra.Command) {
 	if !c.HasParent() {
-		formats := cobra.FixedCompletions(outputFormats(), cobra.ShellCompDirectiveNoFileComp)
+		formats := cobra.FixedCompletions(invocation.Formats(), cobra.ShellCompDirectiveNoFileComp)
 		_ = c.RegisterFlagCompletionFunc("output", formats) // It fails only for flags that do not exist.
-		_ = c.RegisterFlagCompletionFunc("context", ofFlag(t.completeWith(t.contextNames)))
+		_ = c.RegisterFlagCompletionFunc("context", ofFlag(completeWith(inv, contextNames)))
 	}
 	for _, sub := range c.Commands() {
-		t.complete(sub)
+		addCompletions(inv, sub)
 	}
 	words := map[string]completer{
-		"NODE": t.completeWith(t.nodeNames), "PREFIX": t.completeWith(t.subnetPrefixes),
-		"ADDRESS":        t.completeWith(t.leaseAddresses),
-		"ADDRESS|CLIENT": t.completeWith(t.leaseAddresses), "KEY": t.completeWith(t.reservationKeys),
-		"ZONE": t.completeWith(t.zoneNames), "REVISION": t.completeWith(t.revisionNumbers), "FILE": yamlFiles,
+		"NODE": completeWith(inv, nodeNames), "PREFIX": completeWith(inv, subnetPrefixes),
+		"ADDRESS":        completeWith(inv, leaseAddresses),
+		"ADDRESS|CLIENT": completeWith(inv, leaseAddresses), "KEY": completeWith(inv, reservationKeys),
+		"ZONE": completeWith(inv, zoneNames), "REVISION": completeWith(inv, revisionNumbers), "FILE": yamlFiles,
 	}
 	_, argument, _ := strings.Cut(c.Use, " ")
 	if f := words[strings.Trim(argument, "[]")]; f != nil && c.ValidArgsFunction == nil {
@@ -78,8 +83,8 @@ func (t *tool) complete(c *cobra.Command) {
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for flag, f := range map[string]completer{
-		"subnet": t.completeWith(t.subnetPrefixes), "link": t.completeWith(t.subnetPrefixes),
-		"node":   t.completeWith(t.nodeNames),
+		"subnet": completeWith(inv, subnetPrefixes), "link": completeWith(inv, subnetPrefixes),
+		"node":   completeWith(inv, nodeNames),
 		"status": cobra.FixedCompletions(leaseStatuses(), cobra.ShellCompDirectiveNoFileComp),
 		"family": cobra.FixedCompletions([]string{"ipv4", "ipv6"}, cobra.ShellCompDirectiveNoFileComp),
 		"kind":   cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp),
@@ -104,12 +109,12 @@ func yamlFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirec
 
 // completeWith builds a completer from a function that lists candidates for a prefix. If no node can be
 // reached, there are no completions, because error messages would disturb the command line.
-func (t *tool) completeWith(list func(c *cobra.Command, begin string) ([]string, error)) completer {
+func completeWith(inv *invocation.Invocation, list lister) completer {
 	return func(c *cobra.Command, args []string, begin string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		words, err := list(c, begin)
+		words, err := list(inv, c, begin)
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -119,15 +124,15 @@ func (t *tool) completeWith(list func(c *cobra.Command, begin string) ([]string,
 }
 
 // nodeNames lists the names of the nodes.
-func (t *tool) nodeNames(c *cobra.Command, _ string) ([]string, error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewClusterServiceClient,
+func nodeNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
 	return humanize.Each(resp.GetNodes(), (*adminv1.Node).GetName), err
 }
 
 // subnetPrefixes lists the prefixes and the names of the subnets.
-func (t *tool) subnetPrefixes(c *cobra.Command, _ string) ([]string, error) {
-	resp, err := t.allSubnets(c, true)
+func subnetPrefixes(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
+	resp, err := allSubnets(inv, c, true)
 	words := humanize.Each(resp.GetSubnets(), (*adminv1.Subnet).GetPrefix)
 	for _, s := range resp.GetSubnets() {
 		if s.GetName() != "" {
@@ -138,9 +143,9 @@ func (t *tool) subnetPrefixes(c *cobra.Command, _ string) ([]string, error) {
 }
 
 // leaseAddresses lists addresses that have leases. If there are too many, it prefers the bound leases.
-func (t *tool) leaseAddresses(c *cobra.Command, begin string) ([]string, error) {
+func leaseAddresses(inv *invocation.Invocation, c *cobra.Command, begin string) ([]string, error) {
 	list := func(statuses ...adminv1.LeaseStatus) ([]string, error) {
-		resp, err := call(t, c, completionTimeout, adminv1.NewLeaseServiceClient,
+		resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewLeaseServiceClient,
 			adminv1.LeaseServiceClient.ListLeases,
 			&adminv1.ListLeasesRequest{Search: begin, Statuses: statuses, PageSize: completionsMax, Stale: true})
 		return humanize.Each(resp.GetLeases(), (*adminv1.Lease).GetAddress), err
@@ -155,8 +160,8 @@ func (t *tool) leaseAddresses(c *cobra.Command, begin string) ([]string, error) 
 }
 
 // reservationKeys lists the addresses and hardware addresses that identify reservations.
-func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, err error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewReservationServiceClient,
+func reservationKeys(inv *invocation.Invocation, c *cobra.Command, begin string) (keys []string, err error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ListReservations,
 		&adminv1.ListReservationsRequest{Search: begin, PageSize: completionsMax, Stale: true})
 	for _, r := range resp.GetReservations() {
@@ -170,29 +175,30 @@ func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, e
 }
 
 // zoneNames lists the zones into which names are written.
-func (t *tool) zoneNames(c *cobra.Command, _ string) ([]string, error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
-		&adminv1.ListZonesRequest{Stale: true})
+func zoneNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewNameServiceClient,
+		adminv1.NameServiceClient.ListZones, &adminv1.ListZonesRequest{Stale: true})
 	return humanize.Each(resp.GetZones(), (*adminv1.Zone).GetName), err
 }
 
 // zoneKeyNames lists the keys for DNS servers.
-func (t *tool) zoneKeyNames(c *cobra.Command, _ string) ([]string, error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient,
+func zoneKeyNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewNameServiceClient,
 		adminv1.NameServiceClient.ListZoneKeys, &adminv1.ListZoneKeysRequest{Stale: true})
 	return humanize.Each(resp.GetKeys(), (*adminv1.ZoneKey).GetName), err
 }
 
 // troubledNames lists names that cannot be resolved.
-func (t *tool) troubledNames(c *cobra.Command, begin string) ([]string, error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListNames,
+func troubledNames(inv *invocation.Invocation, c *cobra.Command, begin string) ([]string, error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewNameServiceClient,
+		adminv1.NameServiceClient.ListNames,
 		&adminv1.ListNamesRequest{Search: begin, Troubled: true, PageSize: completionsMax, Stale: true})
 	return humanize.Each(resp.GetNames(), (*adminv1.Name).GetName), err
 }
 
 // revisionNumbers lists the revisions with their comments, newest first.
-func (t *tool) revisionNumbers(c *cobra.Command, _ string) (numbers []string, err error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewConfigServiceClient,
+func revisionNumbers(inv *invocation.Invocation, c *cobra.Command, _ string) (numbers []string, err error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewConfigServiceClient,
 		adminv1.ConfigServiceClient.ListRevisions, &adminv1.ListRevisionsRequest{Stale: true})
 	for _, r := range resp.GetRevisions() {
 		numbers = append(numbers, fmt.Sprintf("%d\t%s", r.GetRevision(), r.GetComment()))

@@ -5,42 +5,39 @@ import (
 	"io"
 	"os"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp/classify"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
 
-// strandedShown is the maximum number of stranded leases, and of overwritten changes, in human-readable
-// output.
-const strandedShown = 10
-
 // configNoun returns the commands for the replicated configuration.
-func (t *tool) configNoun() *cobra.Command {
-	return noun("config", "Show, check and change the configuration",
+func configNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("config", "Show, check and change the configuration",
 		`Show, check and change the configuration, which is the same on all nodes. FILE is a YAML
 file, or - for standard input.`,
-		t.configShow(), t.configValidate(), t.configDiff(), t.configApply(), t.configEdit(),
-		t.configHistory(), t.configRollback(), t.configSchema())
+		configShow(inv), configValidate(inv), configDiff(inv), configApply(inv), configEdit(inv),
+		configHistory(inv), configRollback(inv), configSchema(inv))
 }
 
 // readFile reads a file, or standard input for -.
-func (t *tool) readFile(name string) ([]byte, error) {
+func readFile(inv *invocation.Invocation, name string) ([]byte, error) {
 	if name == "-" {
-		return io.ReadAll(t.in)
+		return io.ReadAll(inv.In)
 	}
 	return os.ReadFile(name)
 }
 
 // readSource reads the text of a configuration file, or of standard input for -.
-func (t *tool) readSource(name string) (string, error) {
-	b, err := t.readFile(name)
+func readSource(inv *invocation.Invocation, name string) (string, error) {
+	b, err := readFile(inv, name)
 	if err != nil {
 		return "", err
 	}
@@ -60,7 +57,7 @@ func sourceName(name string) string {
 }
 
 // configShow returns the command that prints the configuration.
-func (t *tool) configShow() *cobra.Command {
+func configShow(inv *invocation.Invocation) *cobra.Command {
 	var revision uint64
 	c := &cobra.Command{
 		Use:   "show",
@@ -73,43 +70,36 @@ To change the configuration, use dhcpctl config edit. Or save it to a file, edit
 file, and run dhcpctl config apply. Keep the first line, because dhcpctl uses it to
 detect changes that others have made in the meantime.`,
 		Example: "  dhcpctl config show > dhcp.yaml\n  dhcpctl config show --revision 3",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			r, err := t.getRevision(c, revision)
+			r, err := configchange.Revision(inv, c, revision)
 			if err != nil {
 				return err
 			}
-			return t.show(r, func(bool) error {
-				_, err := io.WriteString(raw(t.out), r.GetSource())
+			return inv.Show(r, func(bool) error {
+				_, err := io.WriteString(output.Raw(inv.Out), r.GetSource())
 				return err
 			})
 		},
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "show this revision (default: the active one)")
-	return t.reads(c)
-}
-
-// getRevision fetches a revision with its text. Revision 0 means the active revision.
-func (t *tool) getRevision(c *cobra.Command, revision uint64) (*adminv1.Revision, error) {
-	resp, err := call(t, c, waitDefault, adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.GetConfig, &adminv1.GetConfigRequest{Revision: revision, Stale: t.stale})
-	return resp.GetRevision(), err
+	return inv.Reads(c)
 }
 
 // problemFields returns the problems of a file, each with its position, for JSON and YAML output.
 func problemFields(problems []configfile.Problem) []any {
 	items := []any{}
 	for _, p := range problems {
-		items = append(items, []field{
-			{"file", scalar(p.File)}, {"line", scalar(p.Line)}, {"column", scalar(p.Column)},
-			{"path", scalar(p.Path)}, {"text", scalar(p.Text)},
+		items = append(items, []output.Field{
+			{Name: "file", Value: p.File}, {Name: "line", Value: p.Line}, {Name: "column", Value: p.Column},
+			{Name: "path", Value: p.Path}, {Name: "text", Value: p.Text},
 		})
 	}
 	return items
 }
 
 // configValidate returns the command that checks a file without contacting a node.
-func (t *tool) configValidate() *cobra.Command {
+func configValidate(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "validate FILE",
 		Short: "Check a configuration file without contacting a node",
@@ -117,9 +107,9 @@ func (t *tool) configValidate() *cobra.Command {
 contacted. To see what the file would change, and its effect on leases, use dhcpctl
 config diff.`,
 		Example: "  dhcpctl config validate dhcp.yaml",
-		Args:    exactly("FILE"),
+		Args:    cli.Exactly("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			file, err := t.readFile(args[0])
+			file, err := readFile(inv, args[0])
 			if err != nil {
 				return err
 			}
@@ -130,21 +120,22 @@ config diff.`,
 					return append(c.Warnings(), classify.Warnings(c, nil)...)
 				})
 			}
-			fields := []field{{"problems", problemFields(problems)}, {"warnings", problemFields(warnings)}}
-			err = t.showFields(fields, func(bool) error {
+			fields := []output.Field{{Name: "problems", Value: problemFields(problems)},
+				{Name: "warnings", Value: problemFields(warnings)}}
+			err = inv.ShowFields(fields, func(bool) error {
 				for _, p := range problems {
-					fmt.Fprintln(t.err, p)
+					fmt.Fprintln(inv.Err, p)
 				}
 				for _, w := range warnings {
-					fmt.Fprintf(t.err, "warning: %v\n", w)
+					fmt.Fprintf(inv.Err, "warning: %v\n", w)
 				}
 				if len(problems) == 0 {
-					fmt.Fprintf(t.out, "%s: valid\n", sourceName(args[0]))
+					fmt.Fprintf(inv.Out, "%s: valid\n", sourceName(args[0]))
 				}
 				return nil
 			})
 			if err == nil && len(problems) > 0 {
-				return &doneError{exitRefused}
+				return invocation.Exit(invocation.ExitRefused)
 			}
 			return err
 		},
@@ -152,7 +143,7 @@ config diff.`,
 }
 
 // configSchema returns the command that prints the JSON Schema of the configuration.
-func (t *tool) configSchema() *cobra.Command {
+func configSchema(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print a JSON Schema, for completion and checks in an editor",
@@ -163,30 +154,16 @@ apply it to a file that begins with this line:
 
 The schema checks the keys and the structure. dhcpctl config validate checks the values.`,
 		Example: "  dhcpctl config schema > dhcp.schema.json",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			_, err := raw(t.out).Write(configfile.Schema())
+			_, err := output.Raw(inv.Out).Write(configfile.Schema())
 			return err
 		},
 	}
 }
 
-// waitFor returns the timeout for a node to parse and compare a configuration. It grows with the size of the
-// text, because a busy machine needs longer for a large configuration.
-func waitFor(source string) time.Duration {
-	const eachMiB = 10 * time.Second
-	return waitLong + time.Duration(len(source)>>20)*eachMiB
-}
-
-// diff asks a node for the effects of a configuration change.
-func (t *tool) diff(c *cobra.Command, req *adminv1.DiffConfigRequest) (*adminv1.DiffConfigResponse, error) {
-	req.Stale = t.stale
-	return call(t, c, waitFor(req.GetSource()), adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.DiffConfig, req)
-}
-
 // configDiff returns the command that shows what a file would change.
-func (t *tool) configDiff() *cobra.Command {
+func configDiff(inv *invocation.Invocation) *cobra.Command {
 	var exitCode bool
 	diff := &cobra.Command{
 		Use:   "diff FILE",
@@ -197,73 +174,32 @@ other people that it would undo, and the clients that would lose their addresses
 The node also checks the last message of every known client against the file, and shows
 which clients would get another address, other settings or no address, and why.`,
 		Example: "  dhcpctl config diff dhcp.yaml",
-		Args:    exactly("FILE"),
+		Args:    cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			source, err := t.readSource(args[0])
+			source, err := readSource(inv, args[0])
 			if err != nil {
 				return err
 			}
-			d, err := t.diff(c, &adminv1.DiffConfigRequest{Source: source, Name: sourceName(args[0]), Rehearse: true})
+			d, err := configchange.Diff(inv, c,
+				&adminv1.DiffConfigRequest{Source: source, Name: sourceName(args[0]), Rehearse: true})
 			if err != nil {
 				return err
 			}
-			err = t.show(d, func(bool) error { return t.diffForPeople(t.out, d) })
-			if err == nil && exitCode && !unnoticed(d) {
-				return &doneError{exitDifferences}
+			err = inv.Show(d, func(bool) error { return configchange.PrintDiff(inv, inv.Out, d) })
+			if err == nil && exitCode && !configchange.Unnoticed(d) {
+				return invocation.Exit(invocation.ExitDifferences)
 			}
 			return err
 		},
 	}
 	diff.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 4 if a client would notice the change, or "+
 		"could not be checked")
-	return t.reads(diff)
-}
-
-// diffForPeople prints a diff in human-readable form.
-func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
-	if len(d.GetChanges()) == 0 {
-		fmt.Fprintf(w, "no changes compared with revision %d\n", d.GetRevision())
-	}
-	for _, ch := range d.GetChanges() {
-		fmt.Fprintf(w, "%s: %s\n", ch.GetPath(), ch.GetText())
-	}
-	for _, warning := range d.GetWarnings() {
-		fmt.Fprintf(w, "warning: %s\n", warning)
-	}
-	overwrittenForPeople(w, d)
-	strandedForPeople(w, d)
-	affectedForPeople(w, d.GetRehearsal())
-	return nil
-}
-
-// confirmDiff shows a diff, and asks for confirmation if it may strand leases, or undoes changes by others.
-func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d *adminv1.DiffConfigResponse,
-) error {
-	if t.format == "table" || t.format == "wide" {
-		if err := t.diffForPeople(t.err, d); err != nil {
-			return err
-		}
-	}
-	why, err := t.judgeOverwritten(c, asked, d)
-	if err != nil {
-		return err
-	}
-	if d.GetStrandedCount() > 0 {
-		why = append(why, describeUnentitled(d))
-	}
-	why = append(why, d.GetConflicts()...)
-	if incomplete(d.GetRehearsal()) {
-		why = append(why, "clients that could not be checked may lose their addresses")
-	}
-	if len(why) == 0 {
-		return nil
-	}
-	return t.confirm(c, "Apply anyway? %s.", strings.Join(why, ", and "))
+	return inv.Reads(diff)
 }
 
 // configApply returns the command that applies a configuration file.
-func (t *tool) configApply() *cobra.Command {
-	var e edit
+func configApply(inv *invocation.Invocation) *cobra.Command {
+	var e configchange.Flags
 	c := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "Apply a configuration file on all nodes",
@@ -281,34 +217,34 @@ has named in the file's first line. Without that line, dhcpctl uses the revision
 with --expect-revision, or else the last file that your account has applied.`,
 		Example: `  dhcpctl config apply dhcp.yaml --comment 'pool for floor 3'
   dhcpctl config apply dhcp.yaml --dry-run`,
-		Args: exactly("FILE"),
+		Args: cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			source, err := t.readSource(args[0])
+			source, err := readSource(inv, args[0])
 			if err != nil {
 				return err
 			}
-			return t.replaceConfig(c, &e, sourceName(args[0]), source)
+			return configchange.Apply(inv, c, &e, sourceName(args[0]), source)
 		},
 	}
-	e.flags(c.Flags())
-	protectFlag(c)
-	return t.asks(c)
+	e.AddTo(c.Flags())
+	configchange.AddProtectFlag(c)
+	return inv.Asks(c)
 }
 
 // configHistory returns the command that lists the revisions.
-func (t *tool) configHistory() *cobra.Command {
-	return t.reads(&cobra.Command{
+func configHistory(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use:   "history",
 		Short: "List the last revisions",
 		Long: `List the last 32 revisions of the configuration, newest first, with time, author, changes
 and comment. With -o wide, up to ten changes of each revision are named.`,
 		Example: "  dhcpctl config history",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			list := func(changes bool) (*adminv1.ListRevisionsResponse, error) {
-				return call(t, c, waitDefault, adminv1.NewConfigServiceClient,
+				return invocation.Call(inv, c, adminv1.NewConfigServiceClient,
 					adminv1.ConfigServiceClient.ListRevisions,
-					&adminv1.ListRevisionsRequest{Stale: t.stale, Changes: changes})
+					&adminv1.ListRevisionsRequest{Stale: inv.Stale, Changes: changes})
 			}
 			resp, err := list(false)
 			if err != nil {
@@ -317,23 +253,23 @@ and comment. With -o wide, up to ten changes of each revision are named.`,
 			if described, err := list(true); err == nil { // Comparing very large revisions can exceed the timeout.
 				resp = described
 			} else {
-				fmt.Fprintln(t.err, "the changes are left out, because the node lacked the time or the memory for them")
+				fmt.Fprintln(inv.Err, "the changes are left out, because the node lacked the time or the memory for them")
 			}
-			return t.show(resp, func(wide bool) error {
-				table := columns{names: []string{"REVISION", "TIME", "AUTHOR", "CHANGES", "COMMENT"}}
+			return inv.Show(resp, func(wide bool) error {
+				table := output.Table{Columns: []string{"REVISION", "TIME", "AUTHOR", "CHANGES", "COMMENT"}}
 				for _, r := range resp.GetRevisions() {
-					table.add(r.GetRevision(), clock(r.GetCreateTime()), orNone(r.GetAuthor()), revisionChanges(r, wide),
-						orNone(r.GetComment()))
+					table.Add(r.GetRevision(), output.Clock(r.GetCreateTime()), output.OrNone(r.GetAuthor()),
+						revisionChanges(r, wide), output.OrNone(r.GetComment()))
 				}
-				return t.list(&table, wide, "no configuration yet")
+				return inv.List(&table, wide, "no configuration yet")
 			})
 		},
 	})
 }
 
 // configRollback returns the command that applies an earlier revision again.
-func (t *tool) configRollback() *cobra.Command {
-	var e edit
+func configRollback(inv *invocation.Invocation) *cobra.Command {
+	var e configchange.Flags
 	c := &cobra.Command{
 		Use:   "rollback REVISION",
 		Short: "Apply an earlier revision again",
@@ -345,106 +281,24 @@ history lists the revisions.
 
 A rollback does not change or restore reservations outside the configuration file.`,
 		Example: "  dhcpctl config history\n  dhcpctl config rollback 3",
-		Args:    exactly("REVISION"),
+		Args:    cli.Exactly("REVISION"),
 		RunE: func(c *cobra.Command, args []string) error {
 			revision, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil || revision == 0 {
-				return usagef(c, "REVISION %s: must be a number from dhcpctl config history", args[0])
+				return cli.Usagef(c, "REVISION %s: must be a number from dhcpctl config history", args[0])
 			}
-			old, err := t.getRevision(c, revision)
+			old, err := configchange.Revision(inv, c, revision)
 			if err != nil {
 				return err
 			}
-			if t.hasLevel(c, recordsLevel) {
-				fmt.Fprintln(t.err, "note: a rollback does not change or restore reservations outside the "+
+			if hasLevel(inv, c, recordsLevel) {
+				fmt.Fprintln(inv.Err, "note: a rollback does not change or restore reservations outside the "+
 					"configuration file; dhcpctl reservation list shows all reservations")
 			}
-			name := "revision " + args[0]
-			diff := &adminv1.DiffConfigRequest{Source: old.GetSource(), Name: name, RollbackRevision: revision}
-			return t.replace(c, &e, diff, func(expected *uint64, dry bool) (revisionResponse, error) {
-				return call(t, c, waitFor(old.GetSource()), adminv1.NewConfigServiceClient,
-					adminv1.ConfigServiceClient.RollbackConfig, &adminv1.RollbackConfigRequest{
-						Revision: revision, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: dry,
-						Overwrite: true, // replace has already asked for confirmation.
-					})
-			}, name+" is active again")
+			return configchange.Rollback(inv, c, &e, revision, "revision "+args[0], old.GetSource())
 		},
 	}
-	e.flags(c.Flags())
-	protectFlag(c)
-	return t.asks(c)
-}
-
-// revisionResponse is the response to a configuration change.
-type revisionResponse interface {
-	proto.Message
-	GetRevision() uint64
-	GetUnchanged() bool
-}
-
-// replaceConfig shows what a configuration text would change, and applies it. It asks for confirmation first
-// if the change would strand leases or undo changes by other people.
-func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) error {
-	return t.replaceConfigAs(c, e, name, source, name+" is active")
-}
-
-// replaceConfigAs is replaceConfig with other words for the result.
-func (t *tool) replaceConfigAs(c *cobra.Command, e *edit, name, source, result string) error {
-	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.revision(c)}
-	return t.replace(c, e, diff, func(expected *uint64, dry bool) (revisionResponse, error) {
-		return call(t, c, waitFor(source), adminv1.NewConfigServiceClient,
-			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
-				Source: source, Name: name, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: dry,
-				Overwrite: true, // replace has already asked for confirmation.
-			})
-	}, result)
-}
-
-// replace shows a diff, asks for confirmation if needed, and calls change. It is shared by apply and
-// rollback.
-func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigRequest,
-	change func(expected *uint64, dry bool) (revisionResponse, error), what string,
-) error {
-	diff.Rehearse = true
-	d, err := t.diff(c, diff)
-	if err != nil {
-		return err
-	}
-	expected := e.revision(c)
-	switch {
-	case expected == nil:
-		expected = &d.Revision
-	case *expected != d.GetRevision():
-		return fmt.Errorf("revision %d expected, but the configuration is at %d: check the changes, and try again",
-			*expected, d.GetRevision())
-	}
-	if d.GetRehearsal().GetFailure() != "" && !t.yes && !t.dryRun { // The cause may be a refusal.
-		if _, err := change(expected, true); err != nil {
-			return err
-		}
-	}
-	if e.amend != nil {
-		if err := e.amend(d); err != nil {
-			return err
-		}
-	}
-	if err := t.confirmDiff(c, diff, d); err != nil {
-		return err
-	}
-	resp, err := change(expected, t.dryRun)
-	if err != nil {
-		return err
-	}
-	return t.reportRevision(resp, what)
-}
-
-// reportRevision prints the result of a configuration change.
-func (t *tool) reportRevision(resp revisionResponse, what string) error {
-	switch {
-	case resp.GetUnchanged():
-		return t.report(resp, "unchanged, revision %d", resp.GetRevision())
-	case t.dryRun:
-		return t.report(resp, "valid, would replace revision %d", resp.GetRevision())
-	}
-	return t.report(resp, "%s, revision %d", what, resp.GetRevision())
+	e.AddTo(c.Flags())
+	configchange.AddProtectFlag(c)
+	return inv.Asks(c)
 }

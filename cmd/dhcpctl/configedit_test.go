@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin/admintest"
 )
 
@@ -78,13 +79,13 @@ func TestConfigEdit(t *testing.T) {
 				configure(t, cluster, strings.Replace(admintest.Source, "example.org", "other.example.org", 1))
 			}}
 			code := run(strings.Fields("config edit "+c.args),
-				terminal{in: in, out: &out, err: &out, getenv: os.Getenv, interactive: true})
+				invocation.Terminal{In: in, Out: &out, Err: &out, Getenv: os.Getenv, Interactive: true})
 			if code != c.code {
 				t.Errorf("got exit code %d, want %d", code, c.code)
 			}
 			wantMatch(t, "output", out.String(), c.output)
 			var active bytes.Buffer
-			run([]string{"config", "show"}, terminal{out: &active, err: &active, getenv: os.Getenv})
+			run([]string{"config", "show"}, invocation.Terminal{Out: &active, Err: &active, Getenv: os.Getenv})
 			wantMatch(t, "configuration", active.String(), ": "+c.active)
 			left, _ := filepath.Glob(filepath.Join(temporary, "*"))
 			if (len(left) > 0) != (c.kept != "") {

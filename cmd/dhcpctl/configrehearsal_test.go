@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	adminv1 "port67/proto/admin/v1"
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin/admintest"
 )
 
@@ -32,22 +32,11 @@ func TestConfigDiff_ShowsTheClientsThatWouldNotice(t *testing.T) {
   example: 02:67:00:00:00:23 \(robot\) gets 10\.71\.0\.\d+ instead of none
   cause:   The configuration admits the client`
 	wantMatch(t, "diff", ctl(0, "config", "diff", file), want)
-	wantMatch(t, "exit code", ctl(exitDifferences, "config", "diff", file, "--exit-code"), want)
+	wantMatch(t, "exit code", ctl(invocation.ExitDifferences, "config", "diff", file, "--exit-code"), want)
 	wantMatch(t, "JSON", ctl(0, "config", "diff", file, "-o", "json"), `"affected_count": 1,`)
 	wantMatch(t, "dry run", ctl(0, "config", "apply", file, "--dry-run"), want)
 	wantMatch(t, "a change that harms nobody", ctl(0, "config", "apply", file), want)
 	wantMatch(t, "no change", ctl(0, "config", "diff", file, "--exit-code"), "no changes")
-}
-
-func TestIncomplete_OnlyIfAnAddressMayBeLost(t *testing.T) {
-	for reason, want := range map[string]bool{"no_message": false, "unshown_value": false, "time_limit": true} {
-		if got := incomplete(&adminv1.Rehearsal{NotPlayed: []*adminv1.UnplayedClients{{Reason: reason}}}); got != want {
-			t.Errorf("%s: got %v, want %v", reason, got, want)
-		}
-	}
-	if !incomplete(&adminv1.Rehearsal{Failure: "busy"}) {
-		t.Error("a failed rehearsal counts as complete")
-	}
 }
 
 func TestConfigApply_AsksIfUncheckedClientsMayBeDenied(t *testing.T) {
@@ -56,7 +45,7 @@ func TestConfigApply_AsksIfUncheckedClientsMayBeDenied(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Replace(deviceSite, "deny: [toys]", "deny: [toys, pxe]", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantMatch(t, "a script", ctl(exitUsage, "config", "apply", file), `(?s)may lose \d+ address.*add --yes`)
+	wantMatch(t, "a script", ctl(invocation.ExitUsage, "config", "apply", file), `(?s)may lose \d+ address.*add --yes`)
 	ctl(0, "config", "apply", file, "--yes")
 }
 
@@ -73,7 +62,7 @@ func TestConfigApply_AsksIfTheFileReservesARouter(t *testing.T) {
 	write("10.5.0.22", "gate")
 	ctl(0, "config", "apply", file, "--yes")
 	write("10.5.0.2", "gate")
-	wantMatch(t, "a script", ctl(exitUsage, "config", "apply", file), `(?s)10.5.0.2 is a router.*add --yes`)
+	wantMatch(t, "a script", ctl(invocation.ExitUsage, "config", "apply", file), `(?s)10.5.0.2 is a router.*add --yes`)
 	ctl(0, "config", "apply", file, "--yes")
 	write("10.5.0.2", "door")
 	ctl(0, "config", "apply", file)

@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/diag/tap"
@@ -93,54 +93,34 @@ func TestServer_MutualTLS(t *testing.T) {
 		exit                  int
 		text                  string
 	}{
-		"administrator":                {good, cert, key, ca, exitDone, "quorum"},
-		"files saved by Notepad":       {good, notepad(cert), notepad(key), notepad(ca), exitDone, "quorum"},
-		"first node dead":              {"127.0.0.1:1," + good, cert, key, ca, exitDone, "quorum"},
-		"all nodes dead":               {"127.0.0.1:1,127.0.0.1:2", cert, key, ca, exitUnreachable, "127.0.0.1:2"},
-		"node of another cluster":      {good, cert, key, otherCA, exitRefused, "certificate"},
-		"of another cluster":           {good, otherCert, otherKey, ca, exitRefused, "After a restore"},
-		"no TLS at the other end":      {plain, cert, key, ca, exitRefused, "no trusted connection"},
-		"server that is not a node":    {impostor, cert, key, ca, exitRefused, "not a node certificate"},
-		"node is not administrator":    {good, nodeCert, nodeKey, ca, exitRefused, "not issued to an administrator or an account"},
-		"key of another certificate":   {good, cert, nodeKey, ca, exitRefused, "certificate"},
-		"authority without a file":     {good, cert, key, ca + "x", exitRefused, "CA certificate"},
-		"CA file without a CA":         {good, cert, key, key, exitRefused, "contains no certificate"},
-		"certificate without a file":   {good, cert + "x", key, ca, exitRefused, "no such file"},
-		"authority that is left out":   {good, cert, key, "", exitUsage, "--ca"},
-		"certificate that is left out": {good, "", key, ca, exitUsage, "--cert"},
+		"administrator":                {good, cert, key, ca, invocation.ExitDone, "quorum"},
+		"files saved by Notepad":       {good, notepad(cert), notepad(key), notepad(ca), invocation.ExitDone, "quorum"},
+		"first node dead":              {"127.0.0.1:1," + good, cert, key, ca, invocation.ExitDone, "quorum"},
+		"all nodes dead":               {"127.0.0.1:1,127.0.0.1:2", cert, key, ca, invocation.ExitUnreachable, "127.0.0.1:2"},
+		"node of another cluster":      {good, cert, key, otherCA, invocation.ExitRefused, "certificate"},
+		"of another cluster":           {good, otherCert, otherKey, ca, invocation.ExitRefused, "After a restore"},
+		"no TLS at the other end":      {plain, cert, key, ca, invocation.ExitRefused, "no trusted connection"},
+		"server that is not a node":    {impostor, cert, key, ca, invocation.ExitRefused, "not a node certificate"},
+		"node is not administrator":    {good, nodeCert, nodeKey, ca, invocation.ExitRefused, "not issued to an administrator or an account"},
+		"key of another certificate":   {good, cert, nodeKey, ca, invocation.ExitRefused, "certificate"},
+		"authority without a file":     {good, cert, key, ca + "x", invocation.ExitRefused, "CA certificate"},
+		"CA file without a CA":         {good, cert, key, key, invocation.ExitRefused, "contains no certificate"},
+		"certificate without a file":   {good, cert + "x", key, ca, invocation.ExitRefused, "no such file"},
+		"authority that is left out":   {good, cert, key, "", invocation.ExitUsage, "--ca"},
+		"certificate that is left out": {good, "", key, ca, invocation.ExitUsage, "--cert"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
 			args := []string{
 				"cluster", "status", "--server", c.server, "--cert", c.cert, "--key", c.key, "--ca", c.ca,
 			}
-			exit := run(args, terminal{
-				in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" },
+			exit := run(args, invocation.Terminal{
+				In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(string) string { return "" },
 			})
 			if exit != c.exit || !strings.Contains(out.String(), c.text) {
 				t.Errorf("exit %d, want %d with %q in:\n%s", exit, c.exit, c.text, out.String())
 			}
 		})
-	}
-}
-
-// The remedy for a certificate error distinguishes an expired certificate from a certificate of another
-// cluster.
-func TestTrustRemedy(t *testing.T) {
-	ours := admintest.NewAuthority(t)
-	cert, key, _ := ours.Files(t, ours.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
-	for _, c := range []struct {
-		link *link
-		now  time.Time
-		want string
-	}{
-		{&link{cert: cert, key: key}, time.Now(), "belong to its cluster"},
-		{&link{cert: cert, key: key}, time.Now().Add(48 * time.Hour), cert + " expired on "},
-		{&link{cert: cert, key: key, token: "token"}, time.Now().Add(48 * time.Hour), "belong to its cluster"},
-	} {
-		if got := c.link.trustRemedy(c.now); !strings.Contains(got, c.want) {
-			t.Errorf("%+v at %v: %q, want %q in it", c.link.token, c.now, got, c.want)
-		}
 	}
 }
 
@@ -153,8 +133,8 @@ func TestServer_Token(t *testing.T) {
 	dhcpctl := func(want int, args ...string) string {
 		t.Helper()
 		var out bytes.Buffer
-		exit := run(append(args, server...), terminal{
-			in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" },
+		exit := run(append(args, server...), invocation.Terminal{
+			In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(string) string { return "" },
 		})
 		if exit != want {
 			t.Fatalf("%v: exit %d, want %d:\n%s", args, exit, want, out.String())
@@ -162,12 +142,12 @@ func TestServer_Token(t *testing.T) {
 		return out.String()
 	}
 	file := filepath.Join(t.TempDir(), "token")
-	dhcpctl(exitDone, "user", "add", "robot", "--no-password", "--cert", cert, "--key", key)
-	token := dhcpctl(exitDone, "user", "token", "add", "robot", "--cert", cert, "--key", key)
+	dhcpctl(invocation.ExitDone, "user", "add", "robot", "--no-password", "--cert", cert, "--key", key)
+	token := dhcpctl(invocation.ExitDone, "user", "token", "add", "robot", "--cert", cert, "--key", key)
 	for _, c := range []struct {
 		token string
 		exit  int
-	}{{token, exitDone}, {"\ufeff" + token + "\r\n", exitDone}, {"p67_nobody", exitRefused}} {
+	}{{token, invocation.ExitDone}, {"\ufeff" + token + "\r\n", invocation.ExitDone}, {"p67_nobody", invocation.ExitRefused}} {
 		if err := os.WriteFile(file, []byte(c.token), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -187,7 +167,7 @@ func checkWithoutQuorum(t *testing.T, check string, first *admintest.Cluster) (w
 	with := func(second string) string {
 		var out bytes.Buffer
 		run([]string{"check", check, "--server", cutOff + "," + second, "--cert", cert, "--key", key, "--ca", ca},
-			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
+			invocation.Terminal{In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(string) string { return "" }})
 		return out.String()
 	}
 	return with(serveTLS(t, authority, node)), with("127.0.0.1:1")

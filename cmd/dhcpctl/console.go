@@ -6,11 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // consoleCommand returns the command that creates a login link for the web console.
-func (t *tool) consoleCommand() *cobra.Command {
+func consoleCommand(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "console [ACCOUNT]",
 		Short: "Print a one-time login link for the web console",
@@ -27,26 +29,26 @@ Without a quorum, nobody can log in to an account. Run the command as root on a 
 without ACCOUNT: the link then opens a read-only view of that node for four hours.`,
 		Example: `  dhcpctl console
   dhcpctl console ada`,
-		Args: between(0, "ACCOUNT"),
+		Args: cli.Between(0, "ACCOUNT"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.CreateLoginLinkRequest{}
 			if len(args) > 0 {
 				req.Account = args[0]
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 				adminv1.AccessServiceClient.CreateLoginLink, req)
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(bool) error {
+			return inv.Show(resp, func(bool) error {
 				effect := "logs you in as " + resp.GetAccount()
 				if resp.GetReadOnly() {
-					fmt.Fprintln(t.err, "This node reaches no leader, so nobody can log in to an account.")
+					fmt.Fprintln(inv.Err, "This node reaches no leader, so nobody can log in to an account.")
 					effect = "opens a read-only view of this node"
 				}
-				fmt.Fprintf(t.err, "Open this link. It %s and works once, until %s:\n", effect,
+				fmt.Fprintf(inv.Err, "Open this link. It %s and works once, until %s:\n", effect,
 					resp.GetExpireTime().AsTime().Local().Format(time.TimeOnly))
-				_, err := fmt.Fprintln(t.out, resp.GetUrl())
+				_, err := fmt.Fprintln(inv.Out, resp.GetUrl())
 				return err
 			})
 		},

@@ -5,11 +5,10 @@ package main
 import (
 	"bytes"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
-	"port67/client/contexts"
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin/admintest"
 )
 
@@ -22,8 +21,8 @@ func TestContext_TLS(t *testing.T) {
 	dhcpctl := func(want int, text string, args ...string) {
 		t.Helper()
 		var out bytes.Buffer
-		code := run(args, terminal{
-			in: strings.NewReader(""), out: &out, err: &out, getenv: func(name string) string { return env[name] },
+		code := run(args, invocation.Terminal{
+			In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(name string) string { return env[name] },
 		})
 		if code != want || !strings.Contains(out.String(), text) {
 			t.Errorf("dhcpctl %s: exit %d, said %q; want %d and %q", strings.Join(args, " "), code, out.String(), want, text)
@@ -43,28 +42,4 @@ func TestContext_TLS(t *testing.T) {
 	}
 	dhcpctl(1, "context lab: certificate "+cert, "node", "list")
 	dhcpctl(1, "dhcpctl context add lab --replace", "node", "list")
-}
-
-// A certificate on the command line takes precedence over the token of a context. The credentials of a
-// context that is named with --context take precedence over those in the environment.
-func TestContext_OneWayOfShowingWhoOneIs(t *testing.T) {
-	withToken, withCert := contexts.Context{Name: "a", Token: "saved.txt"}, contexts.Context{Name: "b", Cert: "saved.crt", Key: "saved.key"}
-	for _, c := range []struct {
-		name      string
-		saved     contexts.Context
-		said      *link
-		given     []string // settings given by flags, or by the environment where it takes precedence
-		token, by string
-	}{
-		{"a certificate is said, a token saved", withToken, &link{cert: "my.crt", key: "my.key"}, []string{"cert", "key"}, "", "my.crt"},
-		{"a token is said, a certificate saved", withCert, &link{token: "my.txt"}, []string{"token-file"}, "my.txt", ""},
-		{"a token is in the environment, which does not count", withCert, &link{token: "env.txt"}, nil, "", "saved.crt"},
-		{"nothing is said, a token saved", withToken, &link{}, nil, "saved.txt", ""},
-	} {
-		l := c.said
-		l.take(&c.saved, func(flag, _ string) bool { return slices.Contains(c.given, flag) })
-		if l.token != c.token || c.by != "" && l.cert != c.by {
-			t.Errorf("%s: token %q, certificate %q; want %q, %q", c.name, l.token, l.cert, c.token, c.by)
-		}
-	}
 }

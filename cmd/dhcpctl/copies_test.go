@@ -2,7 +2,9 @@
 
 package main
 
-import "testing"
+import (
+	"testing"
+)
 
 // applyWith returns the command that applies a file which reserves 10.72.0.40 for a card.
 func (r rack) applyWith(card string) string {

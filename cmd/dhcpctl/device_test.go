@@ -5,12 +5,14 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"net/netip"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"port67/cmd/dhcpctl/invocation"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -45,9 +47,9 @@ func deviceCluster(t *testing.T) (*admintest.Cluster, func(code int, args ...str
 		t.Helper()
 		var out, errs bytes.Buffer
 		env := map[string]string{"DHCPCTL_SOCKET": socket}
-		got := run(args, terminal{
-			in: strings.NewReader(""), out: &out, err: &errs, getenv: func(k string) string { return env[k] },
-			notLinux: true, // Otherwise the result of doctor would depend on this machine.
+		got := run(args, invocation.Terminal{
+			In: strings.NewReader(""), Out: &out, Err: &errs, Getenv: func(k string) string { return env[k] },
+			NotLinux: true, // Otherwise the result of doctor would depend on this machine.
 		})
 		if got != code {
 			t.Fatalf("%v: exit code %d, want %d: %s", args, got, code, &errs)
@@ -147,7 +149,7 @@ func TestSharedLines_AskedAddressFirst(t *testing.T) {
 		{Address: "10.67.0.12", Text: "four", Remedy: "a"}, {Address: "2001:db8::12", Text: "six", Remedy: "b"},
 	}}
 	var out bytes.Buffer
-	(&tool{terminal: terminal{out: &out}}).sharedLines([]*adminv1.Device{d, d}, "2001:db8::12")
+	sharedLines(invocation.New(invocation.Terminal{Out: &out}, version()), []*adminv1.Device{d, d}, "2001:db8::12")
 	if want := "six\n→ b\n\nfour\n→ a\n\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}
@@ -168,4 +170,25 @@ func TestDevice_SaysWhyAnotherNodeAnswered(t *testing.T) {
 	if got := ctl(0, "device", "02:67:00:00:00:22"); strings.Contains(got, "took the client") {
 		t.Errorf("the leader's answer is explained:\n%s", got)
 	}
+}
+
+// The holder of a reserved address gets no advice, and the next system on its card learns both remedies.
+func TestDevice_NamesTheEarlierSystemOnItsCard(t *testing.T) {
+	const card, relay = "02:67:00:00:00:31", "2001:db8:72::1"
+	c, ctl := deviceCluster(t)
+	configure(t, c, deviceSite+`  - {prefix: 2001:db8:72::/64, rapid-commit: on, reservations: [{hardware: "`+card+
+		`", address: "2001:db8:72::31"}]}`)
+	option := func(code byte, data string) string { return string([]byte{0, code, 0, byte(len(data))}) + data }
+	solicit := func(duid uint8, ago time.Duration) string {
+		agent := string(netip.MustParseAddr(relay).AsSlice())
+		c.Receive("n1", time.Now().Add(-ago), relay, []byte("\x0c\x00"+agent+agent+
+			option(79, "\x00\x01"+admintest.Client(0x31, "").CHAddr)+
+			option(9, string([]byte{1, 0, 0, duid})+option(1, string(admintest.DUID(duid)))+option(14, "")+
+				option(3, strings.Repeat("\x00", 12)))))
+		return ctl(0, "device", card)
+	}
+	if got := solicit(0x31, time.Minute); !strings.Contains(got, "2001:db8:72::31") || strings.Contains(got, "cannot get") {
+		t.Errorf("the holder: got\n%s\nwant its address, and no advice", got)
+	}
+	wantMatch(t, "the next system", solicit(0x32, 0), `its own firmware.*card-handover.*lease delete 2001:db8:72::31 --force`)
 }

@@ -13,6 +13,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -34,7 +37,7 @@ type eventWatch struct {
 }
 
 // eventsCommand returns the command that shows the cluster's events.
-func (t *tool) eventsCommand() *cobra.Command {
+func eventsCommand(inv *invocation.Invocation) *cobra.Command {
 	a := &eventWatch{req: &adminv1.WatchEventsRequest{}}
 	var kinds []string
 	var count int
@@ -52,14 +55,14 @@ all events since that position, dhcpctl reports this.`,
 		Example: `  dhcpctl events
   dhcpctl events --kind node,config,alarm
   dhcpctl events --after 4711.0@86400 -o json | jq -r .text`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if count < 0 {
-				return usagef(c, "--count %d: must not be negative", count)
+				return cli.Usagef(c, "--count %d: must not be negative", count)
 			}
 			for _, k := range kinds {
 				if !slices.Contains(eventKinds(), k) {
-					return usagef(c, "--kind %s: must be one of %s", k, joinList(eventKinds()))
+					return cli.Usagef(c, "--kind %s: must be one of %s", k, output.Join(eventKinds()))
 				}
 				kind := adminv1.EventKind_value["EVENT_KIND_"+strings.ToUpper(k)]
 				a.req.Kinds = append(a.req.Kinds, adminv1.EventKind(kind))
@@ -67,12 +70,12 @@ all events since that position, dhcpctl reports this.`,
 			if a.left = count; count == 0 {
 				a.left = -1
 			}
-			return t.followEvents(c, a)
+			return followEvents(inv, c, a)
 		},
 	}
 	c.Flags().StringVar(&a.req.After, "after", "",
 		"start after the event at this position; 0: start with the node's oldest event (default: now)")
-	c.Flags().StringSliceVar(&kinds, "kind", nil, "only these kinds of events: "+joinList(eventKinds()))
+	c.Flags().StringSliceVar(&kinds, "kind", nil, "only these kinds of events: "+output.Join(eventKinds()))
 	c.Flags().StringVar(&a.req.Subnet, "subnet", "", "limit lease events to addresses in this subnet")
 	c.Flags().StringVar(&a.req.Search, "search", "", "limit lease events to those that contain this text")
 	c.Flags().IntVar(&count, "count", 0, "stop after this many events (default never)")
@@ -84,13 +87,13 @@ func eventKinds() []string { return []string{"lease", "reservation", "node", "co
 
 // followEvents prints events until the requested count is reached. If a node fails, it resumes at another
 // node.
-func (t *tool) followEvents(c *cobra.Command, a *eventWatch) error {
+func followEvents(inv *invocation.Invocation, c *cobra.Command, a *eventWatch) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
 	for {
-		conn, err := t.dial(c)
+		conn, err := inv.Dial(c)
 		if err == nil {
-			err = t.events(ctx, adminv1.NewEventServiceClient(conn), a)
+			err = printEvents(inv, ctx, adminv1.NewEventServiceClient(conn), a)
 		}
 		switch {
 		case err == nil, ctx.Err() != nil:
@@ -98,11 +101,10 @@ func (t *tool) followEvents(c *cobra.Command, a *eventWatch) error {
 		case a.heard.IsZero(), !nodeLost(err):
 			return err
 		case time.Since(a.heard) > resumeMax:
-			fmt.Fprintf(t.err, "To continue later: dhcpctl events --after %s\n", a.req.GetAfter())
+			fmt.Fprintf(inv.Err, "To continue later: dhcpctl events --after %s\n", a.req.GetAfter())
 			return err
 		}
-		_ = conn.Close() // The machine at the other end may be down.
-		t.conn = nil
+		inv.Disconnect() // The machine at the other end may be down.
 		select {
 		case <-ctx.Done():
 			return nil
@@ -117,8 +119,9 @@ func nodeLost(err error) bool {
 	return code == codes.Unavailable || code == codes.Canceled || errors.Is(err, io.EOF)
 }
 
-// events prints the events from one node.
-func (t *tool) events(ctx context.Context, client adminv1.EventServiceClient, a *eventWatch) error {
+// printEvents prints the events from one node.
+func printEvents(inv *invocation.Invocation, ctx context.Context, client adminv1.EventServiceClient,
+	a *eventWatch) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	silence := time.AfterFunc(silenceMax, cancel)
@@ -136,12 +139,13 @@ func (t *tool) events(ctx context.Context, client adminv1.EventServiceClient, a 
 			continue
 		}
 		a.left--
-		err = t.showOne(e, func() error {
-			line := fmt.Sprintf("%s  %-6s  %s", clock(e.GetTime()), enumWord(e.GetKind(), "EVENT_KIND_"), e.GetText())
-			if t.format == "wide" {
+		err = inv.ShowOne(e, func() error {
+			line := fmt.Sprintf("%s  %-6s  %s", output.Clock(e.GetTime()), enumWord(e.GetKind(), "EVENT_KIND_"),
+				e.GetText())
+			if inv.Format == "wide" {
 				line = fmt.Sprintf("%-20s  %s", e.GetPosition(), line)
 			}
-			_, err := fmt.Fprintln(t.out, line)
+			_, err := fmt.Fprintln(inv.Out, line)
 			return err
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -41,7 +42,7 @@ func TestEvents_GoesOn(t *testing.T) {
 	code := make(chan int)
 	go func() {
 		code <- run([]string{"--socket", socket, "events", "--after", "0", "--kind", "config,node", "--count", "5"},
-			terminal{out: to, err: &complaints, getenv: func(string) string { return "" }})
+			invocation.Terminal{Out: to, Err: &complaints, Getenv: func(string) string { return "" }})
 		to.Close()
 	}()
 	lines := bufio.NewScanner(out)

@@ -12,6 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -26,7 +29,7 @@ type explainFlags struct {
 }
 
 // explainCommand returns the command that explains what a client would get.
-func (t *tool) explainCommand() *cobra.Command {
+func explainCommand(inv *invocation.Invocation) *cobra.Command {
 	var d explainFlags
 	c := &cobra.Command{
 		Use:   "explain",
@@ -59,15 +62,15 @@ client that accepts an offer.`,
   dhcpctl explain --message request --hardware 02:67:00:00:00:05 --ciaddr 10.67.1.5
   dhcpctl explain --hardware 02:67:00:00:00:01 --file boot.ipxe
   dhcpctl explain --packet heard.hex --interface eth0 -o json | jq .outcome`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := d.complete(c, t.in); err != nil {
+			if err := d.complete(c, inv.In); err != nil {
 				return err
 			}
-			if err := t.switchToNode(c, d.node); err != nil {
+			if err := switchToNode(inv, c, d.node); err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewExplainServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewExplainServiceClient,
 				adminv1.ExplainServiceClient.Explain, &d.ExplainRequest)
 			if err != nil {
 				return err
@@ -75,17 +78,17 @@ client that accepts an offer.`,
 			if why := resp.GetScriptRefusal(); d.File != "" && resp.GetScript() == "" {
 				return fmt.Errorf("%s: %s", d.File, cmp.Or(why, "the node has no such script"))
 			}
-			return t.show(resp, func(wide bool) error {
+			return inv.Show(resp, func(wide bool) error {
 				if d.File != "" {
-					_, err := fmt.Fprint(t.out, resp.GetScript())
+					_, err := fmt.Fprint(inv.Out, resp.GetScript())
 					return err
 				}
-				return t.explanation(resp, wide)
+				return printExplanation(inv, resp, wide)
 			})
 		},
 	}
 	d.flags(c)
-	return aboutOneNode(c)
+	return invocation.AboutOneNode(c)
 }
 
 // flags adds the flags that describe a message and its path.
@@ -128,7 +131,7 @@ func (d *explainFlags) flags(c *cobra.Command) {
 // complete validates the flags, and fills in the request fields that no flag sets directly.
 func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 	if c.Flags().Changed("interface") && c.Flags().Changed("link") {
-		return usagef(c, "--interface and --link cannot be used together: both specify the client's location")
+		return cli.Usagef(c, "--interface and --link cannot be used together: both specify the client's location")
 	}
 	for _, flag := range []string{
 		"message", "hardware", "client-id", "requested-address", "ciaddr", "server-id", "vendor-class",
@@ -136,10 +139,12 @@ func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 	} {
 		both := slices.Contains([]string{"hardware", "hostname", "circuit-id", "remote-id"}, flag)
 		if c.Flags().Changed("duid") && !both && c.Flags().Changed(flag) {
-			return usagef(c, "--duid and --%s cannot be used together: one is for DHCPv6, the other for DHCPv4", flag)
+			return cli.Usagef(c, "--duid and --%s cannot be used together: one is for DHCPv6, the other for DHCPv4",
+				flag)
 		}
 		if c.Flags().Changed("packet") && c.Flags().Changed(flag) {
-			return usagef(c, "--packet and --%s cannot be used together: the file contains the whole message", flag)
+			return cli.Usagef(c, "--packet and --%s cannot be used together: the file contains the whole message",
+				flag)
 		}
 	}
 	if c.Flags().Changed("arch") {
@@ -149,7 +154,7 @@ func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 	for _, o := range d.options {
 		name, value, ok := strings.Cut(o, "=")
 		if !ok {
-			return usagef(c, "--option %s: must be NAME=VALUE", o)
+			return cli.Usagef(c, "--option %s: must be NAME=VALUE", o)
 		}
 		d.Options = append(d.Options, &adminv1.ExplainOption{Name: name, Value: value})
 	}
@@ -181,11 +186,11 @@ func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 }
 
 // switchToNode switches the connection to the named node, unless dhcpctl is already connected to that node.
-func (t *tool) switchToNode(c *cobra.Command, name string) error {
+func switchToNode(inv *invocation.Invocation, c *cobra.Command, name string) error {
 	if name == "" {
 		return nil
 	}
-	resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.ListNodes,
+	resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.ListNodes,
 		&adminv1.ListNodesRequest{})
 	if err != nil {
 		return err
@@ -199,49 +204,43 @@ func (t *tool) switchToNode(c *cobra.Command, name string) error {
 		if n.GetSelf() {
 			return nil
 		}
-		there, err := t.link.to(n)
+		there, err := inv.Link.To(n)
 		if err != nil {
 			return err
 		}
-		conn, err := there.connect()
-		if err != nil {
-			return err
-		}
-		_ = t.conn.Close() // No call is pending.
-		t.conn, t.link = conn, there
-		return nil
+		return inv.SwitchTo(there)
 	}
-	return fmt.Errorf("node %s: not found: the cluster has %s", name, joinList(names))
+	return fmt.Errorf("node %s: not found: the cluster has %s", name, output.Join(names))
 }
 
-// explanation prints an explanation in human-readable form.
-func (t *tool) explanation(x *adminv1.ExplainResponse, wide bool) error {
-	t.lastMessageLine(x.GetLastMessage())
-	var p pairs
-	p.add("message", x.GetMessage()+", if received by "+x.GetNode())
-	p.add("assumed", x.GetAssumed())
+// printExplanation prints an explanation in human-readable form.
+func printExplanation(inv *invocation.Invocation, x *adminv1.ExplainResponse, wide bool) error {
+	lastMessageLine(inv, x.GetLastMessage())
+	var p output.Pairs
+	p.Add("message", x.GetMessage()+", if received by "+x.GetNode())
+	p.Add("assumed", x.GetAssumed())
 	for _, s := range x.GetSteps() {
-		p.add(s.GetTopic(), s.GetText())
+		p.Add(s.GetTopic(), s.GetText())
 	}
-	p.add("answer", describeAnswer(x))
-	p.add("outcome", x.GetOutcome()+": "+x.GetOutcomeMeaning())
+	p.Add("answer", describeAnswer(x))
+	p.Add("outcome", x.GetOutcome()+": "+x.GetOutcomeMeaning())
 	if x.GetOutcomeAdvice() != "" {
-		p.add("what to do", x.GetOutcomeRemedy())
+		p.Add("what to do", x.GetOutcomeRemedy())
 	}
-	if err := p.print(t.out); err != nil {
+	if err := p.Print(inv.Out); err != nil {
 		return err
 	}
 	for _, table := range explanationTables(x) {
-		if len(table.rows) == 0 {
+		if len(table.Rows) == 0 {
 			continue
 		}
-		fmt.Fprintln(t.out)
-		if err := table.print(t.out, wide); err != nil {
+		fmt.Fprintln(inv.Out)
+		if err := table.Print(inv.Out, wide); err != nil {
 			return err
 		}
 	}
 	if wide && x.GetReplyPacket() != "" {
-		fmt.Fprintf(t.out, "\nmessage %s\nreply   %s\n", x.GetPacket(), x.GetReplyPacket())
+		fmt.Fprintf(inv.Out, "\nmessage %s\nreply   %s\n", x.GetPacket(), x.GetReplyPacket())
 	}
 	return nil
 }
@@ -256,7 +255,7 @@ func describeAnswer(x *adminv1.ExplainResponse) string {
 		text += " of " + x.GetAddress()
 	}
 	if x.GetLeaseTime() != nil {
-		text += " for " + span(x.GetLeaseTime())
+		text += " for " + output.Span(x.GetLeaseTime())
 	}
 	text += fmt.Sprintf(", %d octets", x.GetSize())
 	if x.GetSizeMax() > 0 {
@@ -266,29 +265,29 @@ func describeAnswer(x *adminv1.ExplainResponse) string {
 }
 
 // explanationTables returns the tables of an explanation.
-func explanationTables(x *adminv1.ExplainResponse) []columns {
-	classes := columns{names: []string{"CLASS", "MEMBER", "WHY"}}
+func explanationTables(x *adminv1.ExplainResponse) []output.Table {
+	classes := output.Table{Columns: []string{"CLASS", "MEMBER", "WHY"}}
 	for _, c := range x.GetClasses() {
-		classes.add(c.GetName(), c.GetVerdict(), orNone(c.GetWhy()))
+		classes.Add(c.GetName(), c.GetVerdict(), output.OrNone(c.GetWhy()))
 	}
-	candidates := columns{names: []string{"SOURCE", "ADDRESS OR POOL", "RESULT", "WHY"}}
+	candidates := output.Table{Columns: []string{"SOURCE", "ADDRESS OR POOL", "RESULT", "WHY"}}
 	for _, a := range x.GetCandidates() {
-		candidates.add(a.GetSource(), orNone(a.GetPlace()), a.GetResult(), orNone(a.GetReason()))
+		candidates.Add(a.GetSource(), output.OrNone(a.GetPlace()), a.GetResult(), output.OrNone(a.GetReason()))
 	}
-	pools := columns{names: []string{"POOL", "OPEN", "USED", "SIZE", "DECLINED", "CLASSES"}}
+	pools := output.Table{Columns: []string{"POOL", "OPEN", "USED", "SIZE", "DECLINED", "CLASSES"}}
 	for _, p := range x.GetPools() {
 		u := p.GetUsage()
-		pools.add(p.GetRange(), yesNo(p.GetOpen()), u.GetUsed(), u.GetSize(), u.GetDeclined(),
-			orNone(joinList(p.GetClasses())))
+		pools.Add(p.GetRange(), yesNo(p.GetOpen()), u.GetUsed(), u.GetSize(), u.GetDeclined(),
+			output.OrNone(output.Join(p.GetClasses())))
 	}
-	sent := columns{names: []string{"OPTION", "NAME", "VALUE", "FROM"}}
-	left := columns{names: []string{"LEFT OUT", "NAME", "VALUE", "WHY"}}
+	sent := output.Table{Columns: []string{"OPTION", "NAME", "VALUE", "FROM"}}
+	left := output.Table{Columns: []string{"LEFT OUT", "NAME", "VALUE", "WHY"}}
 	for _, o := range x.GetOptions() {
 		if o.GetSent() {
-			sent.add(fmt.Sprint(o.GetCode()), o.GetName(), orNone(o.GetValue()), orNone(o.GetOrigin()))
+			sent.Add(fmt.Sprint(o.GetCode()), o.GetName(), output.OrNone(o.GetValue()), output.OrNone(o.GetOrigin()))
 		} else {
-			left.add(fmt.Sprint(o.GetCode()), o.GetName(), orNone(o.GetValue()), o.GetWhy())
+			left.Add(fmt.Sprint(o.GetCode()), o.GetName(), output.OrNone(o.GetValue()), o.GetWhy())
 		}
 	}
-	return []columns{classes, candidates, pools, sent, left}
+	return []output.Table{classes, candidates, pools, sent, left}
 }

@@ -10,6 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/apijson"
 	"port67/internal/csvfile"
 	"port67/ops/importer/kea"
@@ -21,29 +25,29 @@ import (
 )
 
 // exportNoun returns the commands that export data to other servers and programs.
-func (t *tool) exportNoun() *cobra.Command {
-	return noun("export", "Export leases to Kea or to a spreadsheet",
+func exportNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("export", "Export leases to Kea or to a spreadsheet",
 		`Export leases to Kea or to a spreadsheet. To read the leases or the configuration in
 your own programs, use dhcpctl lease list -o json or dhcpctl config show.`,
-		t.exportCSV(), noun("kea", "Export to Kea DHCPv4",
-			"Export to Kea DHCPv4.", t.exportKeaLeases()))
+		exportCSV(inv), cli.Noun("kea", "Export to Kea DHCPv4",
+			"Export to Kea DHCPv4.", exportKeaLeases(inv)))
 }
 
 // exportCSV returns the command that exports leases for a spreadsheet.
-func (t *tool) exportCSV() *cobra.Command {
-	return t.reads(&cobra.Command{
+func exportCSV(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use:   "csv",
 		Short: "Export the leases as CSV",
 		Long: `Export the leases as CSV, for a spreadsheet. The columns are the fields of lease list -o
 json, except blocked_address.`,
 		Example: "  dhcpctl export csv > leases.csv",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			all, err := t.allLeases(c, &adminv1.ListLeasesRequest{Stale: t.stale}, 0)
+			all, err := allLeases(inv, c, &adminv1.ListLeasesRequest{Stale: inv.Stale}, 0)
 			if err != nil {
 				return err
 			}
-			return writeLeaseTable(t.out, all.GetLeases())
+			return writeLeaseTable(inv.Out, all.GetLeases())
 		},
 	})
 }
@@ -80,7 +84,7 @@ func cellOf(v any) string {
 }
 
 // exportKeaLeases returns the command that exports leases as a Kea memfile.
-func (t *tool) exportKeaLeases() *cobra.Command {
+func exportKeaLeases(inv *invocation.Invocation) *cobra.Command {
 	var out, ids string
 	c := &cobra.Command{
 		Use:   "leases",
@@ -96,27 +100,27 @@ kea-id are numbered in ascending order, and Kea needs the setting
 "sanity-checks": {"lease-checks": "fix"}.`,
 		Example: `  dhcpctl export kea leases --ids kea-dhcp4.conf --out kea-leases4.csv
   dhcpctl export kea leases > kea-leases4.csv`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			numbers, err := t.subnetIDs(c, ids)
+			numbers, err := subnetIDs(inv, c, ids)
 			if err != nil {
 				return err
 			}
-			all, err := t.allLeases(c, &adminv1.ListLeasesRequest{Stale: t.stale}, 0)
+			all, err := allLeases(inv, c, &adminv1.ListLeasesRequest{Stale: inv.Stale}, 0)
 			if err != nil {
 				return err
 			}
-			return t.writeExport(out, all.GetLeases(), numbers)
+			return writeExport(inv, out, all.GetLeases(), numbers)
 		},
 	}
 	c.Flags().StringVar(&out, "out", "", "write to this new file (default: standard output)")
 	c.Flags().StringVar(&ids, "ids", "", "Kea configuration file from which to read the subnet IDs")
-	return t.reads(c)
+	return inv.Reads(c)
 }
 
 // subnetIDs returns the Kea IDs of the subnets. They come from a Kea configuration file if one is given, and
 // otherwise from the active configuration.
-func (t *tool) subnetIDs(c *cobra.Command, file string) (map[string]uint32, error) {
+func subnetIDs(inv *invocation.Invocation, c *cobra.Command, file string) (map[string]uint32, error) {
 	out := make(map[string]uint32)
 	if file != "" {
 		b, err := os.ReadFile(file)
@@ -132,7 +136,7 @@ func (t *tool) subnetIDs(c *cobra.Command, file string) (map[string]uint32, erro
 		}
 		return out, nil
 	}
-	r, err := t.getRevision(c, 0)
+	r, err := configchange.Revision(inv, c, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -167,8 +171,9 @@ func numberSubnets(subnets []*config.CompiledSubnet) map[string]uint32 {
 }
 
 // writeExport writes leases to a file, or to standard output.
-func (t *tool) writeExport(name string, leases []*adminv1.Lease, ids map[string]uint32) error {
-	w := raw(t.out)
+func writeExport(inv *invocation.Invocation, name string, leases []*adminv1.Lease, ids map[string]uint32,
+) error {
+	w := output.Raw(inv.Out)
 	if name != "" {
 		f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
@@ -191,8 +196,8 @@ func (t *tool) writeExport(name string, leases []*adminv1.Lease, ids map[string]
 	if err := out.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.err, "%s exported, %d left out: offers, expired leases, IPv6 leases, and leases in subnets "+
-		"without an ID\n", count(written, "lease"), left)
+	fmt.Fprintf(inv.Err, "%s exported, %d left out: offers, expired leases, IPv6 leases, and leases in subnets "+
+		"without an ID\n", output.Count(written, "lease"), left)
 	return nil
 }
 

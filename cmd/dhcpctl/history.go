@@ -9,6 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -16,7 +19,7 @@ import (
 const historyLimit = 100
 
 // leaseHistory returns the command that shows the history of an address or a client.
-func (t *tool) leaseHistory() *cobra.Command {
+func leaseHistory(inv *invocation.Invocation) *cobra.Command {
 	var at, since, node string
 	var limit int
 	c := &cobra.Command{
@@ -47,7 +50,7 @@ another node with --node.`,
   dhcpctl lease history 10.67.1.5 --at '2026-11-24 14:02'
   dhcpctl lease history 02:67:00:00:00:05 --since 24h
   dhcpctl lease history id:01026700000005 -o json | jq '.events[].address'`,
-		Args: exactly("ADDRESS or CLIENT"),
+		Args: cli.Exactly("ADDRESS or CLIENT"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.ListLeaseHistoryRequest{Client: args[0]}
 			first, _, _ := strings.Cut(args[0], "/") // A prefix is followed by its length.
@@ -55,13 +58,13 @@ another node with --node.`,
 				req.Address, req.Client = args[0], ""
 			}
 			if limit < 0 {
-				return usagef(c, "--limit %d: must not be negative", limit)
+				return cli.Usagef(c, "--limit %d: must not be negative", limit)
 			}
-			if err := t.switchToNode(c, node); err != nil {
+			if err := switchToNode(inv, c, node); err != nil {
 				return err
 			}
 			if c.Flags().Changed("at") {
-				return t.holdings(c, req, at, since)
+				return printHoldings(inv, c, req, at, since)
 			}
 			var err error
 			if since != "" {
@@ -69,11 +72,11 @@ another node with --node.`,
 					return err
 				}
 			}
-			all, err := t.allHistory(c, req, limit)
+			all, err := allHistory(inv, c, req, limit)
 			if err != nil {
 				return err
 			}
-			return t.show(all, func(wide bool) error { return t.historyTable(all, wide) })
+			return inv.Show(all, func(wide bool) error { return historyTable(inv, all, wide) })
 		},
 	}
 	c.Flags().StringVar(&at, "at", "",
@@ -108,12 +111,13 @@ func parseTime(c *cobra.Command, flag, text string, now time.Time) (*timestamppb
 			return timestamppb.New(then), nil
 		}
 	}
-	return nil, usagef(c, "--%s %s: must be a time, as in '2026-11-24 14:02', 14:02, or 2h for two hours ago",
+	return nil, cli.Usagef(c,
+		"--%s %s: must be a time, as in '2026-11-24 14:02', 14:02, or 2h for two hours ago",
 		flag, text)
 }
 
 // allHistory fetches all pages of the history, up to limit events; 0 means no limit.
-func (t *tool) allHistory(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, limit int,
+func allHistory(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, limit int,
 ) (*adminv1.ListLeaseHistoryResponse, error) {
 	var all *adminv1.ListLeaseHistoryResponse
 	for {
@@ -121,7 +125,7 @@ func (t *tool) allHistory(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest
 		if limit > 0 {
 			req.PageSize = int32(min(leasePage, limit-len(all.GetEvents())))
 		}
-		page, err := t.askHistory(c, req)
+		page, err := askHistory(inv, c, req)
 		if err != nil {
 			return nil, err
 		}
@@ -137,49 +141,49 @@ func (t *tool) allHistory(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest
 	}
 }
 
-func (t *tool) askHistory(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest,
+func askHistory(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListLeaseHistoryRequest,
 ) (*adminv1.ListLeaseHistoryResponse, error) {
-	return call(t, c, waitLong, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.ListLeaseHistory, req)
+	return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewLeaseServiceClient,
+		adminv1.LeaseServiceClient.ListLeaseHistory, req)
 }
 
 // historyTable prints events in human-readable form, followed by the gaps in the journal.
-func (t *tool) historyTable(all *adminv1.ListLeaseHistoryResponse, wide bool) error {
+func historyTable(inv *invocation.Invocation, all *adminv1.ListLeaseHistoryResponse, wide bool) error {
 	if len(all.GetEvents()) > 0 {
-		table := columns{names: []string{
+		table := output.Table{Columns: []string{
 			"TIME", "EVENT", "ADDRESS", "CLIENT", "HOSTNAME", "BOOKED-UNTIL", "+HARDWARE", "+LEASE", "+SINCE",
 			"+CIRCUIT", "+REMOTE", "+AUTHOR", "+INDEX",
 		}}
 		for _, e := range all.GetEvents() {
-			told := none
+			told := output.None
 			if e.GetLeaseTime() != nil {
-				told = span(e.GetLeaseTime())
+				told = output.Span(e.GetLeaseTime())
 			}
-			table.add(eventTime(e), enumWord(e.GetKind(), "LEASE_EVENT_KIND_"), e.GetAddress(), e.GetClient(),
-				orNone(e.GetHostname()), eventUntil(e), orNone(e.GetHardwareAddress()), told,
-				orNone(clock(e.GetStartTime())), orNone(relayValue(e.GetCircuitId())),
-				orNone(relayValue(e.GetRemoteId())),
-				orNone(e.GetAuthor()), e.GetLogIndex())
+			table.Add(eventTime(e), enumWord(e.GetKind(), "LEASE_EVENT_KIND_"), e.GetAddress(), e.GetClient(),
+				output.OrNone(e.GetHostname()), eventUntil(e), output.OrNone(e.GetHardwareAddress()), told,
+				output.OrNone(output.Clock(e.GetStartTime())), output.OrNone(relayValue(e.GetCircuitId())),
+				output.OrNone(relayValue(e.GetRemoteId())), output.OrNone(e.GetAuthor()), e.GetLogIndex())
 		}
-		if err := table.print(t.out, wide); err != nil {
+		if err := table.Print(inv.Out, wide); err != nil {
 			return err
 		}
 	}
 	if all.GetNextPageToken() != "" {
-		fmt.Fprintln(t.err, "there are older events: use a higher --limit")
+		fmt.Fprintln(inv.Err, "there are older events: use a higher --limit")
 	}
 	if len(all.GetEvents()) == 0 {
-		fmt.Fprintln(t.err, "no events are known")
+		fmt.Fprintln(inv.Err, "no events are known")
 	}
-	t.journalNotes(all)
+	journalNotes(inv, all)
 	return nil
 }
 
 // eventTime returns the time of an event, marked with ~ if it is an estimate.
 func eventTime(e *adminv1.LeaseEvent) string {
 	if e.GetTimeReckoned() {
-		return clock(e.GetTime()) + " ~"
+		return output.Clock(e.GetTime()) + " ~"
 	}
-	return clock(e.GetTime())
+	return output.Clock(e.GetTime())
 }
 
 // eventUntil returns the end of the booking after an event, if the client still has the address after the
@@ -190,19 +194,20 @@ func eventUntil(e *adminv1.LeaseEvent) string {
 		if e.GetPermanent() {
 			return "forever"
 		}
-		return orNone(clock(e.GetBookedTime()))
+		return output.OrNone(output.Clock(e.GetBookedTime()))
 	}
-	return none
+	return output.None
 }
 
 // journalNotes prints which node's journal was used, when the journal begins, and where it has gaps.
-func (t *tool) journalNotes(all *adminv1.ListLeaseHistoryResponse) {
+func journalNotes(inv *invocation.Invocation, all *adminv1.ListLeaseHistoryResponse) {
 	node := nameOr(all.GetNodeName(), all.GetNodeId())
 	if all.GetBeginTime() == nil {
-		fmt.Fprintf(t.err, "the journal of node %s is empty\n", node)
+		fmt.Fprintf(inv.Err, "the journal of node %s is empty\n", node)
 		return
 	}
-	fmt.Fprintf(t.err, "from the journal of node %s, which begins %s\n", node, clock(all.GetBeginTime()))
+	fmt.Fprintf(inv.Err, "from the journal of node %s, which begins %s\n", node,
+		output.Clock(all.GetBeginTime()))
 	for _, g := range all.GetGaps() {
 		why := map[adminv1.HistoryGapReason]string{
 			adminv1.HistoryGapReason_HISTORY_GAP_REASON_SNAPSHOT: "the node received a snapshot",
@@ -211,31 +216,32 @@ func (t *tool) journalNotes(all *adminv1.ListLeaseHistoryResponse) {
 		}[g.GetReason()]
 		from, to := "before", ""
 		if g.GetBeginTime() != nil {
-			from = "from " + clock(g.GetBeginTime()) + " to"
+			from = "from " + output.Clock(g.GetBeginTime()) + " to"
 		}
-		if to = clock(g.GetEndTime()); to == "" {
+		if to = output.Clock(g.GetEndTime()); to == "" {
 			to = "an unknown time"
 		}
-		fmt.Fprintf(t.err, "no events are known %s %s: %s; ask another node with --node\n", from, to, why)
+		fmt.Fprintf(inv.Err, "no events are known %s %s: %s; ask another node with --node\n", from, to, why)
 	}
 }
 
-// holdings prints which client had the address, or which addresses the client had, at a given time.
-func (t *tool) holdings(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, at, since string) error {
+// printHoldings prints which client had the address, or which addresses the client had, at a given time.
+func printHoldings(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, at,
+	since string) error {
 	if since != "" {
-		return usagef(c, "--at and --since cannot be used together")
+		return cli.Usagef(c, "--at and --since cannot be used together")
 	}
 	var err error
 	if req.At, err = parseTime(c, "at", at, time.Now()); err != nil {
 		return err
 	}
-	resp, err := t.askHistory(c, req)
+	resp, err := askHistory(inv, c, req)
 	if err != nil {
 		return err
 	}
-	return t.show(resp, func(bool) error {
+	return inv.Show(resp, func(bool) error {
 		subject := req.GetAddress() + req.GetClient()
-		fmt.Fprintf(t.out, "%s at %s:\n", subject, clock(req.GetAt()))
+		fmt.Fprintf(inv.Out, "%s at %s:\n", subject, output.Clock(req.GetAt()))
 		var held, past []string
 		for _, h := range resp.GetHoldings() {
 			line := "  " + holdingLine(h, req.GetAddress() != "")
@@ -252,12 +258,12 @@ func (t *tool) holdings(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, 
 			}
 			held = append(held, nobody)
 		}
-		_, err := fmt.Fprintln(t.out, strings.Join(append(held, past...), "\n"))
+		_, err := fmt.Fprintln(inv.Out, strings.Join(append(held, past...), "\n"))
 		if resp.GetMoreHoldings() {
-			fmt.Fprintf(t.err, "the client had more addresses: only the %d with the newest events are shown\n",
+			fmt.Fprintf(inv.Err, "the client had more addresses: only the %d with the newest events are shown\n",
 				len(resp.GetHoldings()))
 		}
-		t.journalNotes(resp)
+		journalNotes(inv, resp)
 		return err
 	})
 }
@@ -279,13 +285,13 @@ func holdingLine(h *adminv1.LeaseHolding, ofAddress bool) string {
 	last := enumWord(e.GetKind(), "LEASE_EVENT_KIND_") + " " + eventTime(e)
 	switch {
 	case h.GetHeld() && e.GetPermanent():
-		return fmt.Sprintf("%s, since %s, booked permanently%s", who, clock(e.GetStartTime()), doubt)
+		return fmt.Sprintf("%s, since %s, booked permanently%s", who, output.Clock(e.GetStartTime()), doubt)
 	case h.GetHeld():
-		return fmt.Sprintf("%s, since %s, booked until %s%s", who, clock(e.GetStartTime()),
-			clock(h.GetUntilTime()), doubt)
+		return fmt.Sprintf("%s, since %s, booked until %s%s", who, output.Clock(e.GetStartTime()),
+			output.Clock(h.GetUntilTime()), doubt)
 	case h.GetUntilTime() != nil:
-		return fmt.Sprintf("no longer: %s, booked until %s (last event: %s)%s", who, clock(h.GetUntilTime()), last,
-			doubt)
+		return fmt.Sprintf("no longer: %s, booked until %s (last event: %s)%s", who,
+			output.Clock(h.GetUntilTime()), last, doubt)
 	}
 	return fmt.Sprintf("no longer: %s (last event: %s)%s", who, last, doubt)
 }

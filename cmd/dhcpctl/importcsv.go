@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/devicetable"
 )
@@ -49,7 +52,7 @@ if changes wait for a person, or if the applied table leaves the source in troub
 when all or many rows are refused. See docs/operations/inventory.md.`
 
 // importCSV returns the command that imports reservations from a table.
-func (t *tool) importCSV() *cobra.Command {
+func importCSV(inv *invocation.Invocation) *cobra.Command {
 	var subnet, source, accept string
 	var named []string
 	var old oldDevice
@@ -63,9 +66,9 @@ func (t *tool) importCSV() *cobra.Command {
   dhcpctl import csv printers.csv --subnet 10.67.0.0/16 --apply --strict
   dhcpctl import csv servers.csv --column address=host_ip --column hardware=host_mac
   dhcpctl import csv machines.csv --source cmdb --apply`,
-		Args: exactly("FILE"),
+		Args: cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			file, err := t.readFile(args[0])
+			file, err := readFile(inv, args[0])
 			if err != nil {
 				return err
 			}
@@ -73,8 +76,8 @@ func (t *tool) importCSV() *cobra.Command {
 				Table: file, Subnet: subnet, Source: source, Accept: accept, Columns: named,
 				OldDeviceGone: old.gone, WithoutNodes: old.without, ValidateOnly: true,
 			}
-			err = t.checkDeclaration(c, old, func() (*adminv1.FreedAddresses, error) {
-				resp, err := t.importRows(c, req)
+			err = checkDeclaration(inv, c, old, func() (*adminv1.FreedAddresses, error) {
+				resp, err := importRows(inv, c, req)
 				if !apply && resp.GetFreed() != nil { // A preview needs no confirmation.
 					resp.Freed.Addresses = nil
 				}
@@ -84,9 +87,9 @@ func (t *tool) importCSV() *cobra.Command {
 				return err
 			}
 			if source == "" {
-				return t.importTable(c, args[0], req, apply, strict, all)
+				return importTable(inv, c, args[0], req, apply, strict, all)
 			}
-			return t.deliverTable(c, args[0], req, apply, strict, all)
+			return deliverTable(inv, c, args[0], req, apply, strict, all)
 		},
 	}
 	f := c.Flags()
@@ -99,92 +102,94 @@ func (t *tool) importCSV() *cobra.Command {
 	f.BoolVar(&strict, "strict", false, "fail, and change nothing, if a row is refused")
 	f.BoolVar(&all, "all", false, "list all rows, including those that change nothing")
 	old.flags(c)
-	return t.asks(c)
+	return inv.Asks(c)
 }
 
 // deliverTable imports the table of a source. name is the name of its file.
-func (t *tool) deliverTable(c *cobra.Command, name string, req *adminv1.ImportReservationsRequest,
-	apply, strict, all bool,
+func deliverTable(inv *invocation.Invocation, c *cobra.Command, name string,
+	req *adminv1.ImportReservationsRequest, apply, strict, all bool,
 ) error {
-	req.ValidateOnly, req.LeaveRefused = !apply || t.dryRun, !strict
-	resp, err := t.importRows(c, req)
+	req.ValidateOnly, req.LeaveRefused = !apply || inv.DryRun, !strict
+	resp, err := importRows(inv, c, req)
 	if err != nil {
 		return fmt.Errorf("%s: %w", sourceName(name), err)
 	}
-	err = t.showSourceRows(resp, all, !req.ValidateOnly, "this command with --apply --accept")
+	err = showSourceRows(inv, resp, all, !req.ValidateOnly, "this command with --apply --accept")
 	if err == nil && strict && resp.GetRefused() > 0 {
-		return &doneError{exitRefused}
+		return invocation.Exit(invocation.ExitRefused)
 	}
 	if err != nil || req.ValidateOnly {
 		return err
 	}
-	return t.checkSource(c, req.GetSource())
+	return checkSource(inv, c, req.GetSource())
 }
 
 // importTable imports a table that belongs to no source. name is the name of its file.
-func (t *tool) importTable(c *cobra.Command, name string, req *adminv1.ImportReservationsRequest,
-	apply, strict, all bool,
+func importTable(inv *invocation.Invocation, c *cobra.Command, name string,
+	req *adminv1.ImportReservationsRequest, apply, strict, all bool,
 ) error {
 	req.ValidateOnly = true
-	resp, err := t.importRows(c, req)
+	resp, err := importRows(inv, c, req)
 	if err != nil {
 		return fmt.Errorf("%s: %w", sourceName(name), err)
 	}
 	refused := resp.GetRefused() > 0
-	if !apply || t.dryRun || refused && strict {
-		if err := t.showRows(resp, all, false); err != nil {
+	if !apply || inv.DryRun || refused && strict {
+		if err := showRows(inv, resp, all, false); err != nil {
 			return err
 		}
 		if refused && strict {
-			fmt.Fprintln(t.err, "nothing was changed (--strict)")
-			return &doneError{exitRefused}
+			fmt.Fprintln(inv.Err, "nothing was changed (--strict)")
+			return invocation.Exit(invocation.ExitRefused)
 		}
 		return nil
 	}
 	if refused {
-		if err := t.confirmRows(c, resp, all); err != nil {
+		if err := confirmRows(inv, c, resp, all); err != nil {
 			return err
 		}
 	}
 	req.ValidateOnly, req.LeaveRefused, req.Plan = false, refused, resp.GetPlan()
 	if changesOf(resp) > 0 {
-		if resp, err = t.importRows(c, req); err != nil {
+		if resp, err = importRows(inv, c, req); err != nil {
 			return fmt.Errorf("%s: %w", sourceName(name), err)
 		}
 	}
-	return t.showRows(resp, all, true)
+	return showRows(inv, resp, all, true)
 }
 
 // importRows asks the cluster to compare a table with its reservations, or to import the table.
-func (t *tool) importRows(c *cobra.Command, req *adminv1.ImportReservationsRequest,
+func importRows(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ImportReservationsRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
-	return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+	return invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ImportReservations, req)
 }
 
 // confirmRows shows what would change, and asks whether to continue without the refused rows.
-func (t *tool) confirmRows(c *cobra.Command, resp *adminv1.ImportReservationsResponse, all bool) error {
-	refused, others := count(uint64(resp.GetRefused()), "row"), count(changesOf(resp), "reservation")
+func confirmRows(inv *invocation.Invocation, c *cobra.Command, resp *adminv1.ImportReservationsResponse,
+	all bool) error {
+	refused, others := output.Count(uint64(resp.GetRefused()), "row"),
+		output.Count(changesOf(resp), "reservation")
 	switch {
-	case t.yes:
+	case inv.Yes:
 		return nil
-	case t.interactive:
-		if err := rowsForPeople(t.err, resp, all, false); err != nil {
+	case inv.Interactive:
+		if err := rowsForPeople(inv.Err, resp, all, false); err != nil {
 			return err
 		}
-		return t.confirm(c, "Leave out %s and change the other %s?", refused, others)
+		return inv.Confirm(c, "Leave out %s and change the other %s?", refused, others)
 	}
-	if err := t.showRows(resp, all, false); err != nil {
+	if err := showRows(inv, resp, all, false); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.err, "nothing was changed, because of %s: correct the table, or add --yes to change the "+
+	fmt.Fprintf(inv.Err, "nothing was changed, because of %s: correct the table, or add --yes to change the "+
 		"other %s\n", refused, others)
-	return &doneError{exitRefused}
+	return invocation.Exit(invocation.ExitRefused)
 }
 
 // showRows prints the result, or the expected result, of each row.
-func (t *tool) showRows(resp *adminv1.ImportReservationsResponse, all, applied bool) error {
-	return t.show(resp, func(bool) error { return rowsForPeople(t.out, resp, all, applied) })
+func showRows(inv *invocation.Invocation, resp *adminv1.ImportReservationsResponse, all, applied bool) error {
+	return inv.Show(resp, func(bool) error { return rowsForPeople(inv.Out, resp, all, applied) })
 }
 
 // rowsForPeople prints the rows that change something or are refused, or all rows, followed by a summary.
@@ -202,13 +207,13 @@ func rowDetails(w io.Writer, resp *adminv1.ImportReservationsResponse, all, appl
 		fmt.Fprintln(w, line)
 	}
 	table, more := rowTable(resp, all)
-	if len(table.rows) > 0 {
-		if err := table.print(w, false); err != nil {
+	if len(table.Rows) > 0 {
+		if err := table.Print(w, false); err != nil {
 			return err
 		}
 	}
 	if more > 0 {
-		fmt.Fprintf(w, "and %s more, listed by --all\n", count(more, "row"))
+		fmt.Fprintf(w, "and %s more, listed by --all\n", output.Count(more, "row"))
 	}
 	if resp.GetFreed() != nil {
 		fmt.Fprintln(w, strings.TrimSpace(describeFreed(resp.GetFreed(), applied)))
@@ -218,8 +223,8 @@ func rowDetails(w io.Writer, resp *adminv1.ImportReservationsResponse, all, appl
 
 // rowTable lists the rows. By default it lists only the first rows for each result, and omits unchanged rows.
 // more is the number of rows beyond that limit.
-func rowTable(resp *adminv1.ImportReservationsResponse, all bool) (table columns, more uint64) {
-	table.names = []string{"ROW", "RESULT", "RESERVATION", "CHANGE OR REASON"}
+func rowTable(resp *adminv1.ImportReservationsResponse, all bool) (table output.Table, more uint64) {
+	table.Columns = []string{"ROW", "RESULT", "RESERVATION", "CHANGE OR REASON"}
 	shown := make(map[adminv1.ImportedRowResult]int)
 	for _, r := range resp.GetRows() {
 		result := r.GetResult()
@@ -239,7 +244,8 @@ func rowTable(resp *adminv1.ImportReservationsResponse, all bool) (table columns
 			}
 		}
 		for _, c := range r.GetChanges() {
-			why = append(why, fmt.Sprintf("%s: %s → %s", c.GetField(), orNone(c.GetBefore()), orNone(c.GetAfter())))
+			why = append(why, fmt.Sprintf("%s: %s → %s", c.GetField(), output.OrNone(c.GetBefore()),
+				output.OrNone(c.GetAfter())))
 		}
 		word := strings.ToLower(strings.TrimPrefix(result.String(), "IMPORTED_ROW_RESULT_"))
 		name := strings.TrimSpace(reservationName(r.GetReservation()))
@@ -248,9 +254,9 @@ func rowTable(resp *adminv1.ImportReservationsResponse, all bool) (table columns
 		}
 		var number any = r.GetRow()
 		if r.GetRow() == 0 {
-			number = orNone("")
+			number = output.OrNone("")
 		}
-		table.add(number, word, orNone(name), strings.Join(why, "; "))
+		table.Add(number, word, output.OrNone(name), strings.Join(why, "; "))
 	}
 	return table, more
 }
@@ -264,7 +270,7 @@ func rowSummary(resp *adminv1.ImportReservationsResponse, applied bool) string {
 	if n := resp.GetSteps(); n > 1 {
 		steps = fmt.Sprintf(" in %d steps, each of them atomic", n)
 	}
-	return fmt.Sprintf(format, count(uint64(resp.GetAdded()), "reservation"), resp.GetChanged(),
+	return fmt.Sprintf(format, output.Count(uint64(resp.GetAdded()), "reservation"), resp.GetChanged(),
 		resp.GetUnchanged(), resp.GetRefused()) + steps
 }
 

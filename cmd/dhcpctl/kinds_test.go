@@ -171,9 +171,12 @@ func nearlyFull(c *troubled) {
 
 type noBootFiles struct{}
 
-func (noBootFiles) Trouble() (trouble, remedy string)     { return "ipxe.efi is missing", "copy it" }
-func (noBootFiles) Serves() bool                          { return true }
-func (noBootFiles) Folder() *adminv1.BootFolder           { return nil }
+func (noBootFiles) Trouble() (trouble, remedy string) { return "ipxe.efi is missing", "copy it" }
+
+func (noBootFiles) Serves() bool { return true }
+
+func (noBootFiles) Folder() *adminv1.BootFolder { return nil }
+
 func (noBootFiles) Fetches([]string) []*adminv1.BootFetch { return nil }
 
 // causes has a cause for each kind of alarm.

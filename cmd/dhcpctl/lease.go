@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 )
@@ -16,22 +19,22 @@ import (
 const leasePage = 5000
 
 // leaseNoun returns the commands for leases.
-func (t *tool) leaseNoun() *cobra.Command {
-	return noun("lease", "Show, release, reserve and renew leases",
+func leaseNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("lease", "Show, release, reserve and renew leases",
 		`Show and change leases, and show their history. Times are in the local time zone.
 docs/operations/leases.md explains status, booking and lease time.`,
-		t.leaseList(), t.leaseShow(), t.leaseHistory(), t.leaseReserve(), t.leaseRelease(), t.leaseDelete(),
-		t.leaseQuarantine(), t.leaseClearDeclined(), t.leaseRenew(), t.leaseWatch())
+		leaseList(inv), leaseShow(inv), leaseHistory(inv), leaseReserve(inv), leaseRelease(inv), leaseDelete(inv),
+		leaseQuarantine(inv), leaseClearDeclined(inv), leaseRenew(inv), leaseWatch(inv))
 }
 
-// leases returns the client of LeaseService.
-func (t *tool) leases(c *cobra.Command) (adminv1.LeaseServiceClient, error) {
-	conn, err := t.dial(c)
+// leaseClient returns the client of LeaseService.
+func leaseClient(inv *invocation.Invocation, c *cobra.Command) (adminv1.LeaseServiceClient, error) {
+	conn, err := inv.Dial(c)
 	return adminv1.NewLeaseServiceClient(conn), err
 }
 
 // leaseList returns the command that lists leases.
-func (t *tool) leaseList() *cobra.Command {
+func leaseList(inv *invocation.Invocation) *cobra.Command {
 	var subnet, search, client, family string
 	var words []string
 	var limit int
@@ -53,31 +56,31 @@ in which it is recorded.`,
 		Example: `  dhcpctl lease list --subnet 10.67.0.0/16 --status bound
   dhcpctl lease list --client 02:67:00:00:00:05
   dhcpctl lease list --search printer -o wide`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			statuses, err := parseStatuses(c, words)
 			if err != nil {
 				return err
 			}
 			if limit < 0 {
-				return usagef(c, "--limit %d: must not be negative", limit)
+				return cli.Usagef(c, "--limit %d: must not be negative", limit)
 			}
 			version, err := parseFamily(c, family)
 			if err != nil {
 				return err
 			}
 			req := &adminv1.ListLeasesRequest{
-				Subnet: subnet, Statuses: statuses, Search: search, Stale: t.stale, Client: client,
+				Subnet: subnet, Statuses: statuses, Search: search, Stale: inv.Stale, Client: client,
 				Family: version,
 			}
-			all, err := t.allLeases(c, req, limit)
+			all, err := allLeases(inv, c, req, limit)
 			if err != nil {
 				return err
 			}
-			if t.format == formatCSV {
-				return writeLeaseTable(t.out, all.GetLeases())
+			if inv.Format == invocation.FormatCSV {
+				return writeLeaseTable(inv.Out, all.GetLeases())
 			}
-			return t.show(all, func(wide bool) error { return t.leaseTable(all, wide) })
+			return inv.Show(all, func(wide bool) error { return leaseTable(inv, all, wide) })
 		},
 	}
 	c.Flags().StringVar(&subnet, "subnet", "",
@@ -87,7 +90,7 @@ in which it is recorded.`,
 	c.Flags().StringSliceVar(&words, "status", nil, "only leases with this status")
 	c.Flags().StringVar(&search, "search", "", "only leases that contain this text")
 	c.Flags().IntVar(&limit, "limit", 0, "show at most this many leases (default all)")
-	return t.reads(tabular(c))
+	return inv.Reads(invocation.Tabular(c))
 }
 
 // families are the values of --family. They never change.
@@ -104,7 +107,7 @@ func familyFlag(c *cobra.Command, to *string) {
 func parseFamily(c *cobra.Command, word string) (adminv1.AddressFamily, error) {
 	f, ok := families[strings.ToLower(word)]
 	if !ok {
-		return f, usagef(c, "--family %s: must be ipv4 or ipv6", word)
+		return f, cli.Usagef(c, "--family %s: must be ipv4 or ipv6", word)
 	}
 	return f, nil
 }
@@ -120,7 +123,7 @@ func parseStatuses(c *cobra.Command, words []string) ([]adminv1.LeaseStatus, err
 	for _, w := range words {
 		n, ok := adminv1.LeaseStatus_value["LEASE_STATUS_"+strings.ToUpper(w)]
 		if !ok || n == 0 {
-			return nil, usagef(c, "--status %s: must be one of %s", w, joinList(leaseStatuses()))
+			return nil, cli.Usagef(c, "--status %s: must be one of %s", w, output.Join(leaseStatuses()))
 		}
 		statuses = append(statuses, adminv1.LeaseStatus(n))
 	}
@@ -128,7 +131,7 @@ func parseStatuses(c *cobra.Command, words []string) ([]adminv1.LeaseStatus, err
 }
 
 // allLeases fetches all pages of a list, up to limit leases; 0 means no limit.
-func (t *tool) allLeases(c *cobra.Command, req *adminv1.ListLeasesRequest, limit int,
+func allLeases(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListLeasesRequest, limit int,
 ) (*adminv1.ListLeasesResponse, error) {
 	all := &adminv1.ListLeasesResponse{}
 	for {
@@ -136,7 +139,7 @@ func (t *tool) allLeases(c *cobra.Command, req *adminv1.ListLeasesRequest, limit
 		if limit > 0 {
 			req.PageSize = int32(min(leasePage, limit-len(all.Leases)))
 		}
-		page, err := call(t, c, waitDefault, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.ListLeases,
+		page, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.ListLeases,
 			req)
 		if err != nil {
 			return nil, err
@@ -152,12 +155,12 @@ func (t *tool) allLeases(c *cobra.Command, req *adminv1.ListLeasesRequest, limit
 }
 
 // leaseTable prints leases as a table.
-func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
+func leaseTable(inv *invocation.Invocation, all *adminv1.ListLeasesResponse, wide bool) error {
 	if len(all.GetLeases()) == 0 {
-		fmt.Fprintln(t.err, "no leases")
+		fmt.Fprintln(inv.Err, "no leases")
 		return nil
 	}
-	table := columns{names: []string{
+	table := output.Table{Columns: []string{
 		"ADDRESS", "STATUS", "HARDWARE", "HOSTNAME", "BOOKED-UNTIL", "+CLIENT", "+SINCE", "+LAST", "+LEASE",
 		"REUSABLE", "+CIRCUIT", "+REMOTE", "+RESERVED", "LEASE-ENDS", "+NAME",
 	}}
@@ -166,24 +169,23 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 		if l.GetFromBackup() {
 			status += "*"
 		}
-		table.add(l.GetAddress(), status, hardwareOf(l),
-			orNone(l.GetHostname()), leaseUntil(l), l.GetClient(), orNone(clock(l.GetStartTime())),
-			orNone(clock(l.GetLastTime())), spanOrInfinite(l.GetLeaseTime()), orNone(clock(l.GetReusableTime())),
-			orNone(relayValue(l.GetCircuitId())), orNone(relayValue(l.GetRemoteId())), yesNo(l.GetReserved()),
-			leaseEnd(l), orNone(deviceName(l)))
+		table.Add(l.GetAddress(), status, hardwareOf(l),
+			output.OrNone(l.GetHostname()), output.LeaseUntil(l), l.GetClient(),
+			output.OrNone(output.Clock(l.GetStartTime())),
+			output.OrNone(output.Clock(l.GetLastTime())), output.SpanOrInfinite(l.GetLeaseTime()),
+			output.OrNone(output.Clock(l.GetReusableTime())),
+			output.OrNone(relayValue(l.GetCircuitId())), output.OrNone(relayValue(l.GetRemoteId())),
+			yesNo(l.GetReserved()), leaseEnd(l), output.OrNone(output.DeviceName(l)))
 	}
-	if err := table.print(t.out, wide); err != nil {
+	if err := table.Print(inv.Out, wide); err != nil {
 		return err
 	}
 	if all.GetNextPageToken() != "" {
-		fmt.Fprintln(t.err, "there are more leases: use a higher --limit")
+		fmt.Fprintln(inv.Err, "there are more leases: use a higher --limit")
 	}
-	t.keptNotes(all.GetLeases())
+	keptNotes(inv, all.GetLeases())
 	return nil
 }
-
-// deviceName returns the name of a lease's device. The answers to changes have only the host name.
-func deviceName(l *adminv1.Lease) string { return cmp.Or(l.GetDeviceName(), l.GetHostname()) }
 
 // hardwareOf returns a client's hardware address for display, or the identifier of a DHCPv6 client that has
 // none.
@@ -191,14 +193,14 @@ func hardwareOf(l *adminv1.Lease) string {
 	if l.GetHardwareAddress() == "" && l.Iaid != nil {
 		return l.GetClient()
 	}
-	return orNone(l.GetHardwareAddress())
+	return output.OrNone(l.GetHardwareAddress())
 }
 
 // fromBackup describes a lease that the restored cluster has not granted itself.
 const fromBackup = "from the backup, not renewed yet"
 
 // keptNotes explains why unused addresses are not yet available to other clients, and how to free them.
-func (t *tool) keptNotes(leases []*adminv1.Lease) {
+func keptNotes(inv *invocation.Invocation, leases []*adminv1.Lease) {
 	kept, restored := map[adminv1.LeaseStatus]int{}, 0
 	for _, l := range leases {
 		if l.GetFromBackup() {
@@ -209,24 +211,16 @@ func (t *tool) keptNotes(leases []*adminv1.Lease) {
 		}
 	}
 	if restored > 0 {
-		fmt.Fprintf(t.err, "%d marked *: %s; kept for their clients until REUSABLE\n", restored, fromBackup)
+		fmt.Fprintf(inv.Err, "%d marked *: %s; kept for their clients until REUSABLE\n", restored, fromBackup)
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_RELEASED]; n > 0 {
-		fmt.Fprintf(t.err, "%d released: kept for the last client until REUSABLE; with early-reuse: on in the "+
+		fmt.Fprintf(inv.Err, "%d released: kept for the last client until REUSABLE; with early-reuse: on in the "+
 			"subnet, later leases are free as soon as they are released\n", n)
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_DECLINED]; n > 0 {
-		fmt.Fprintf(t.err, "%d declined: in use by another device, out of service until REUSABLE; dhcpctl lease "+
+		fmt.Fprintf(inv.Err, "%d declined: in use by another device, out of service until REUSABLE; dhcpctl lease "+
 			"clear-declined ends the quarantine, and decline.quarantine sets its duration\n", n)
 	}
-}
-
-// leaseUntil formats the end of a booking.
-func leaseUntil(l *adminv1.Lease) string {
-	if l.GetPermanent() {
-		return "forever"
-	}
-	return orNone(clock(l.GetBookedTime()))
 }
 
 // leaseEnd formats the time at which a lease ends for its client.
@@ -235,7 +229,7 @@ func leaseEnd(l *adminv1.Lease) string {
 		l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND {
 		return "never"
 	}
-	return orNone(clock(l.GetEndTime()))
+	return output.OrNone(output.Clock(l.GetEndTime()))
 }
 
 // yesNo formats a boolean as yes or no.
@@ -247,8 +241,8 @@ func yesNo(b bool) string {
 }
 
 // leaseShow returns the command that shows one lease.
-func (t *tool) leaseShow() *cobra.Command {
-	return t.reads(&cobra.Command{
+func leaseShow(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use:   "show ADDRESS",
 		Short: "Show the lease of an address",
 		Long: `Show the lease of an address: which client has it, or had it last, and until when. The
@@ -256,64 +250,64 @@ output begins with the last message of that client, if a node remembers one. For
 address in a delegated prefix, the router that has the prefix is shown. ADDRESS can also
 be the name or the hardware address of a device.`,
 		Example: "  dhcpctl lease show 10.67.1.5\n  dhcpctl lease show 2001:db8:1000:ab17::1",
-		Args:    exactly("ADDRESS"),
+		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
-				&adminv1.GetLeaseRequest{Address: args[0], Stale: t.stale})
+			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
+				&adminv1.GetLeaseRequest{Address: args[0], Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
-			fields := fieldsOf(resp.GetLease().ProtoReflect())
+			fields := output.FieldsOf(resp.GetLease().ProtoReflect())
 			if last := resp.GetLastMessage(); last != nil {
-				fields = append(fields, field{"last_message", fieldsOf(last.ProtoReflect())})
+				fields = append(fields, output.Field{Name: "last_message", Value: output.FieldsOf(last.ProtoReflect())})
 			}
-			return t.showFields(fields, func(bool) error {
-				t.lastMessageLine(resp.GetLastMessage())
-				return t.leasePairs(resp.GetLease())
+			return inv.ShowFields(fields, func(bool) error {
+				lastMessageLine(inv, resp.GetLastMessage())
+				return leasePairs(inv, resp.GetLease())
 			})
 		},
 	})
 }
 
 // getLease fetches one lease.
-func (t *tool) getLease(c *cobra.Command, address string) (*adminv1.Lease, error) {
-	resp, err := call(t, c, waitDefault, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
-		&adminv1.GetLeaseRequest{Address: address, Stale: t.stale})
+func getLease(inv *invocation.Invocation, c *cobra.Command, address string) (*adminv1.Lease, error) {
+	resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
+		&adminv1.GetLeaseRequest{Address: address, Stale: inv.Stale})
 	return resp.GetLease(), err
 }
 
 // leasePairs prints a lease in human-readable form.
-func (t *tool) leasePairs(l *adminv1.Lease) error {
-	var p pairs
-	p.add("address", l.GetAddress())
+func leasePairs(inv *invocation.Invocation, l *adminv1.Lease) error {
+	var p output.Pairs
+	p.Add("address", l.GetAddress())
 	status := enumWord(l.GetStatus(), "LEASE_STATUS_")
 	if l.GetFromBackup() {
 		status += " (" + fromBackup + ")"
 	}
-	p.add("status", status)
-	p.add("client", l.GetClient())
-	p.add("hardware", l.GetHardwareAddress())
-	p.add("DUID", l.GetDuid())
-	if deviceName(l) != l.GetHostname() {
-		p.add("name", deviceName(l))
+	p.Add("status", status)
+	p.Add("client", l.GetClient())
+	p.Add("hardware", l.GetHardwareAddress())
+	p.Add("DUID", l.GetDuid())
+	if output.DeviceName(l) != l.GetHostname() {
+		p.Add("name", output.DeviceName(l))
 	}
-	p.add("hostname", l.GetHostname())
-	p.add("subnet", orNone(l.GetSubnet()))
-	p.add("reserved", yesNo(l.GetReserved()))
-	p.add("since", clock(l.GetStartTime()))
-	p.add("last message", clock(l.GetLastTime()))
-	p.add("lease time", spanOrInfinite(l.GetLeaseTime()))
-	p.add("lease ends", leaseEnd(l))
-	p.add("booked until", leaseUntil(l))
-	p.add("reusable from", clock(l.GetReusableTime()))
-	p.add("circuit id", relayValue(l.GetCircuitId()))
-	p.add("remote id", relayValue(l.GetRemoteId()))
-	return p.print(t.out)
+	p.Add("hostname", l.GetHostname())
+	p.Add("subnet", output.OrNone(l.GetSubnet()))
+	p.Add("reserved", yesNo(l.GetReserved()))
+	p.Add("since", output.Clock(l.GetStartTime()))
+	p.Add("last message", output.Clock(l.GetLastTime()))
+	p.Add("lease time", output.SpanOrInfinite(l.GetLeaseTime()))
+	p.Add("lease ends", leaseEnd(l))
+	p.Add("booked until", output.LeaseUntil(l))
+	p.Add("reusable from", output.Clock(l.GetReusableTime()))
+	p.Add("circuit id", relayValue(l.GetCircuitId()))
+	p.Add("remote id", relayValue(l.GetRemoteId()))
+	return p.Print(inv.Out)
 }
 
 // leaseRelease returns the command that releases a lease.
-func (t *tool) leaseRelease() *cobra.Command {
-	return t.changes(&cobra.Command{
+func leaseRelease(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
 		Use:   "release ADDRESS",
 		Short: "Release a lease, as its client would",
 		Long: `Release a lease, as if its client had released it. The cluster still keeps the address
@@ -321,30 +315,22 @@ for this client until the booking and the grace period end, unless early-reuse i
 free the address at once, use dhcpctl lease delete --force. ADDRESS can also be a
 delegated prefix.`,
 		Example: "  dhcpctl lease release 10.67.1.5\n  dhcpctl lease release 2001:db8:1000:ab00::/56",
-		Args:    exactly("ADDRESS"),
+		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			req := &adminv1.ReleaseLeaseRequest{Address: args[0], ValidateOnly: t.dryRun}
-			resp, err := call(t, c, waitDefault, adminv1.NewLeaseServiceClient,
+			req := &adminv1.ReleaseLeaseRequest{Address: args[0], ValidateOnly: inv.DryRun}
+			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
 				adminv1.LeaseServiceClient.ReleaseLease, req)
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "lease %s of %s released; other clients can get the address from %s", args[0],
-				leaseOwner(resp.GetLease()), orNone(clock(resp.GetLease().GetReusableTime())))
+			return inv.Report(resp, "lease %s of %s released; other clients can get the address from %s", args[0],
+				output.LeaseOwner(resp.GetLease()), output.OrNone(output.Clock(resp.GetLease().GetReusableTime())))
 		},
 	})
 }
 
-// leaseOwner returns the client of a lease for display, with its host name if known.
-func leaseOwner(l *adminv1.Lease) string {
-	if deviceName(l) != "" {
-		return deviceName(l) + " (" + l.GetClient() + ")"
-	}
-	return l.GetClient()
-}
-
 // leaseDelete returns the command that deletes a lease.
-func (t *tool) leaseDelete() *cobra.Command {
+func leaseDelete(inv *invocation.Invocation) *cobra.Command {
 	var force bool
 	var without []string
 	c := &cobra.Command{
@@ -361,47 +347,48 @@ refused while a node is not responding, unless an administrator names that node 
 --without-node. The device must then stay off until its booking ends, because the node may
 still give it the address. Subnets with without-quorum always need every node.`,
 		Example: "  dhcpctl lease delete 10.67.1.5\n  dhcpctl lease delete 10.67.1.5 --force",
-		Args:    exactly("ADDRESS"),
+		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := t.getLease(c, args[0])
+			l, err := getLease(inv, c, args[0])
 			if err != nil {
 				return err
 			}
-			question := "Delete the lease of " + args[0] + "? Its last client was " + leaseOwner(l) + "."
+			question := "Delete the lease of " + args[0] + "? Its last client was " + output.LeaseOwner(l) + "."
 			if force {
-				question = "Delete the lease of " + args[0] + "? Is " + leaseOwner(l) + " off, so that nobody uses it?"
+				question = "Delete the lease of " + args[0] + "? Is " + output.LeaseOwner(l) +
+					" off, so that nobody uses it?"
 			}
 			duty := ""
 			if len(without) > 0 {
 				if !force {
-					return usagef(c, "%s: --without-node requires --force", c.CommandPath())
+					return cli.Usagef(c, "%s: --without-node requires --force", c.CommandPath())
 				}
-				question = offQuestion(without, l.GetAddress(), leaseOwner(l), l.GetReusableTime())
+				question = offQuestion(without, l.GetAddress(), output.LeaseOwner(l), l.GetReusableTime())
 				duty = "; keep that device " + offUntil(l.GetReusableTime())
 			}
-			if err := t.confirm(c, "%s", question); err != nil {
+			if err := inv.Confirm(c, "%s", question); err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewLeaseServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
 				adminv1.LeaseServiceClient.DeleteLease, &adminv1.DeleteLeaseRequest{
-					Address: args[0], Force: force, ValidateOnly: t.dryRun, ExpectedClient: l.GetClient(),
+					Address: args[0], Force: force, ValidateOnly: inv.DryRun, ExpectedClient: l.GetClient(),
 					WithoutNodes: without,
 				})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "lease %s of %s deleted%s", args[0], leaseOwner(resp.GetLease()), duty)
+			return inv.Report(resp, "lease %s of %s deleted%s", args[0], output.LeaseOwner(resp.GetLease()), duty)
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false, "delete the lease even if the address is still booked; the "+
 		"device must be off")
 	withoutNodeFlag(c.Flags(), &without)
-	return t.asks(c)
+	return inv.Asks(c)
 }
 
 // leaseQuarantine returns the command that takes an address out of service.
-func (t *tool) leaseQuarantine() *cobra.Command {
-	return t.changes(&cobra.Command{
+func leaseQuarantine(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
 		Use:   "quarantine ADDRESS",
 		Short: "Take an address out of service",
 		Long: `Take an address out of service, as if a client had found it in use by another device.
@@ -412,19 +399,91 @@ address can be quarantined only while it is bound.
 The setting decline.quarantine determines how long the quarantine lasts. To end the
 quarantine earlier, use dhcpctl lease clear-declined.`,
 		Example: "  dhcpctl lease quarantine 10.67.1.9",
-		Args:    exactly("ADDRESS"),
+		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewLeaseServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
 				adminv1.LeaseServiceClient.QuarantineLease,
-				&adminv1.QuarantineLeaseRequest{Address: args[0], ValidateOnly: t.dryRun})
+				&adminv1.QuarantineLeaseRequest{Address: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			until := orNone(clock(resp.GetLease().GetReusableTime()))
-			return t.report(resp, "%s out of service until %s", args[0], until)
+			until := output.OrNone(output.Clock(resp.GetLease().GetReusableTime()))
+			return inv.Report(resp, "%s out of service until %s", args[0], until)
 		},
 	})
 }
 
 // relayValue returns a circuit ID or remote ID as it can be typed into a reservation.
 func relayValue(shown string) string { return config.FormatRelayValue(shown) }
+
+// leaseClearDeclined returns the command that ends quarantines.
+func leaseClearDeclined(inv *invocation.Invocation) *cobra.Command {
+	var all, force bool
+	c := &cobra.Command{
+		Use:   "clear-declined [ADDRESS]",
+		Short: "Put declined addresses back into service",
+		Long: `End the quarantine of a declined address, or of all declined addresses with --all. An
+address is usually declined because another device uses it, so find that device first.
+If a probe has found the device's hardware address, dhcpctl lease list --status declined
+shows it.
+
+An address that a client has declined is still booked for that client, usually for twice
+the lease time. Other clients get it only after that. --force ends these bookings too, like
+dhcpctl lease delete --force. Use it only if no device uses the addresses, including
+addresses that you have quarantined yourself. All nodes must be running.`,
+		Example: `  dhcpctl lease list --status declined
+  dhcpctl lease clear-declined 10.67.1.5
+  dhcpctl lease clear-declined --all --force`,
+		Args: cli.Between(0, "ADDRESS"),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			address := strings.Join(args, "")
+			switch {
+			case all == (len(args) == 1):
+				return cli.Usagef(c, "%s: either ADDRESS or --all is required", c.CommandPath())
+			case force:
+				err = inv.Confirm(c,
+					"Free %s at once? If a device still uses one, two devices can have the same address.",
+					cmp.Or(address, "all declined addresses"))
+			case all:
+				err = inv.Confirm(c, "Put all declined addresses back into service?")
+			}
+			if err != nil {
+				return err
+			}
+			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewLeaseServiceClient,
+				adminv1.LeaseServiceClient.ClearDeclined,
+				&adminv1.ClearDeclinedRequest{Address: address, ValidateOnly: inv.DryRun, Force: force})
+			if err != nil {
+				return err
+			}
+			return inv.Report(resp, "%s", describeCleared(resp, cmp.Or(address, "--all")))
+		},
+	}
+	c.Flags().BoolVar(&all, "all", false, "put all declined addresses back into service")
+	c.Flags().BoolVar(&force, "force", false, "also end the bookings, so that the addresses are free at once")
+	return inv.Asks(c)
+}
+
+// describeCleared says which addresses were cleared, and when they are free. argument selects them in a
+// command.
+func describeCleared(resp *adminv1.ClearDeclinedResponse, argument string) string {
+	words := "no address is declined"
+	if cleared := resp.GetAddresses(); resp.GetBooked() == 0 && len(cleared) > 0 {
+		return "back in service: " + output.Join(cleared)
+	} else if len(cleared) > 0 {
+		words = "quarantine ended: " + output.Join(cleared)
+	}
+	if resp.GetBooked() == 0 {
+		return words
+	}
+	first, last := resp.GetFirstFreeTime(), resp.GetLastFreeTime()
+	when := "free for other clients between " + output.Clock(first) + " and " + output.Clock(last)
+	if last == nil {
+		when = "some of them permanently"
+	} else if first.GetSeconds() == last.GetSeconds() {
+		when = "free for other clients at " + output.Clock(last)
+	}
+	return fmt.Sprintf("%s\nstill booked for the clients that declined: %d, %s\n"+
+		"if no device uses them, free them now: dhcpctl lease clear-declined %s --force", words,
+		resp.GetBooked(), when, argument)
+}

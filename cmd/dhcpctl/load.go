@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/ops/load"
 )
 
@@ -19,7 +22,7 @@ type loadFlags struct {
 }
 
 // loadCommand returns the command that simulates many clients.
-func (t *tool) loadCommand() *cobra.Command {
+func loadCommand(inv *invocation.Invocation) *cobra.Command {
 	var p loadFlags
 	c := &cobra.Command{
 		Use:   "load",
@@ -38,8 +41,8 @@ dhcpctl probe. The limits in the configuration also apply to the simulated clien
 exit code is 1 if a client was not served, or if two clients got the same address.`,
 		Example: `  dhcpctl load --relay 10.99.0.1 --dhcp-server 10.67.0.2,10.67.0.3 --clients 5000 --rate 1000
   dhcpctl load --interface eth1 --clients 200 --hold 1m --renew 10s`,
-		Args: exactly(),
-		RunE: func(c *cobra.Command, _ []string) error { return t.runLoad(c, &p) },
+		Args: cli.Exactly(),
+		RunE: func(c *cobra.Command, _ []string) error { return runLoad(inv, c, &p) },
 	}
 	f := c.Flags()
 	p.clientLocation.flags(f)
@@ -49,21 +52,21 @@ exit code is 1 if a client was not served, or if two clients got the same addres
 	f.DurationVar(&p.Plan.RenewAfter, "renew", 0, "how often each client renews (default: the server's "+
 		"renewal time)")
 	f.DurationVar(&p.wait, "wait", 30*time.Second, "how long to wait for clients that are not served")
-	f.BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVarP(&inv.Yes, "yes", "y", false, "do not ask for confirmation")
 	return c
 }
 
 // runLoad runs the simulated clients, and prints the report.
-func (t *tool) runLoad(c *cobra.Command, p *loadFlags) error {
+func runLoad(inv *invocation.Invocation, c *cobra.Command, p *loadFlags) error {
 	link, agent, err := p.clientLocation.complete(c)
 	if err != nil {
 		return err
 	}
 	if p.Clients < 1 || p.Clients > 1<<24 || p.Rate < 0 || p.hold <= 0 {
-		return usagef(c, "--clients must be from 1 to %d, --rate must not be negative, and --hold must "+
+		return cli.Usagef(c, "--clients must be from 1 to %d, --rate must not be negative, and --hold must "+
 			"be more than 0", 1<<24)
 	}
-	err = t.confirm(c, "This uses %d addresses until their leases expire. Continue?", p.Clients)
+	err = inv.Confirm(c, "This uses %d addresses until their leases expire. Continue?", p.Clients)
 	if err != nil {
 		return err
 	}
@@ -78,15 +81,17 @@ func (t *tool) runLoad(c *cobra.Command, p *loadFlags) error {
 	if err != nil {
 		return err
 	}
-	err = t.showFields([]field{
-		{"clients", scalar(rep.Clients)}, {"bound", scalar(rep.Bound)}, {"renewals", scalar(rep.Renewals)},
-		{"refused", scalar(rep.Refused)}, {"gave_up", scalar(rep.GaveUp)}, {"expired", scalar(rep.Expired)},
-		{"median_microseconds", scalar(rep.Quantile(500).Microseconds())},
-		{"p99_microseconds", scalar(rep.Quantile(990).Microseconds())},
-		{"longest_microseconds", scalar(rep.Quantile(1000).Microseconds())},
-		{"addresses_with_two_clients", scalar(len(rep.Violations))},
+	err = inv.ShowFields([]output.Field{
+		{Name: "clients", Value: rep.Clients}, {Name: "bound", Value: rep.Bound},
+		{Name: "renewals", Value: rep.Renewals},
+		{Name: "refused", Value: rep.Refused}, {Name: "gave_up", Value: rep.GaveUp},
+		{Name: "expired", Value: rep.Expired},
+		{Name: "median_microseconds", Value: rep.Quantile(500).Microseconds()},
+		{Name: "p99_microseconds", Value: rep.Quantile(990).Microseconds()},
+		{Name: "longest_microseconds", Value: rep.Quantile(1000).Microseconds()},
+		{Name: "addresses_with_two_clients", Value: len(rep.Violations)},
 	}, func(bool) error {
-		_, err := fmt.Fprintf(t.out, "%vclients by how long they waited:\n%s", rep, rep.Histogram())
+		_, err := fmt.Fprintf(inv.Out, "%vclients by how long they waited:\n%s", rep, rep.Histogram())
 		return err
 	})
 	switch {

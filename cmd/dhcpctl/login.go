@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -24,22 +25,26 @@ import (
 	"port67/client"
 	"port67/client/contexts"
 	"port67/client/failover"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/certs"
 	"port67/internal/humanize"
+	"port67/internal/ssocallback"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // login is one run of dhcpctl login.
 type login struct {
-	*tool
+	inv                             *invocation.Invocation
 	c                               *cobra.Command
 	user, passwordFile, fingerprint string
 	saved                           contexts.Context
 }
 
 // loginCommand returns the command that creates a context from an address and a login.
-func (t *tool) loginCommand() *cobra.Command {
-	l := &login{tool: t}
+func loginCommand(inv *invocation.Invocation) *cobra.Command {
+	l := &login{inv: inv}
 	l.c = &cobra.Command{
 		Use:   "login [ADDRESS]",
 		Short: "Log in to a cluster, and make it the default context",
@@ -56,7 +61,7 @@ Compare it with the output of this command on a node:
   ` + fingerprintCommand,
 		Example: "  dhcpctl login n1.example.org,n2.example.org --user ada\n" +
 			"  dhcpctl login n1.example.org --context dc1",
-		Args: between(0, "ADDRESS"),
+		Args: cli.Between(0, "ADDRESS"),
 		RunE: func(_ *cobra.Command, args []string) error { return l.run(strings.Join(args, "")) },
 	}
 	f := l.c.Flags()
@@ -67,7 +72,7 @@ Compare it with the output of this command on a node:
 }
 
 // logoutCommand returns the command that ends a login.
-func (t *tool) logoutCommand() *cobra.Command {
+func logoutCommand(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "logout",
 		Short: "End the login of the current context",
@@ -75,34 +80,33 @@ func (t *tool) logoutCommand() *cobra.Command {
 the token from this machine. The context stays, so dhcpctl login needs no address. If no
 node can be reached, the token is still deleted, and the exit code is not 0.`,
 		Example: "  dhcpctl logout",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			file, err := contexts.Read(t.getenv)
+			file, err := contexts.Read(inv.Getenv)
 			if err != nil {
 				return err
 			}
-			folder, _ := contexts.Folder(t.getenv) // The contexts were read from there.
-			name := cmp.Or(t.context, t.getenv("PORT67_CONTEXT"), file.Current, contexts.Local)
+			folder, _ := contexts.Folder(inv.Getenv) // The contexts were read from there.
+			name := cmp.Or(inv.ContextName, inv.Getenv("PORT67_CONTEXT"), file.Current, contexts.Local)
 			_, token := loginFiles(folder, name)
 			if i := file.Find(name); i < 0 || file.Contexts[i].Token != token {
 				return fmt.Errorf("context %s has no login: choose another with --context", name)
 			}
 			if _, err := os.Stat(token); errors.Is(err, os.ErrNotExist) {
-				return t.report(&adminv1.LogoutResponse{}, "already logged out of context %s", name)
+				return inv.Report(&adminv1.LogoutResponse{}, "already logged out of context %s", name)
 			}
-			t.link.take(&file.Contexts[file.Find(name)], func(string, string) bool { return false })
-			if t.conn, err = t.link.connect(t.preference(c)...); err == nil {
-				_, err = call(t, c, waitDefault, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.Logout,
+			if err = inv.UseContext(c, &file.Contexts[file.Find(name)]); err == nil {
+				_, err = invocation.Call(inv, c, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.Logout,
 					&adminv1.LogoutRequest{})
 			}
 			if failed := os.Remove(token); failed != nil {
 				return failed
 			}
 			if err != nil && status.Code(err) != codes.Unauthenticated { // An expired login needs no revocation.
-				fmt.Fprintln(t.err, "the token is deleted here, but copies of it stay valid until the login expires")
+				fmt.Fprintln(inv.Err, "the token is deleted here, but copies of it stay valid until the login expires")
 				return err
 			}
-			return t.report(&adminv1.LogoutResponse{}, "logged out of context %s", name)
+			return inv.Report(&adminv1.LogoutResponse{}, "logged out of context %s", name)
 		},
 	}
 }
@@ -114,14 +118,14 @@ const otherLoginsWait = 2 * time.Second
 const fingerprintCommand = "openssl x509 -in /var/lib/port67/ca.crt -noout -fingerprint -sha256"
 
 func (l *login) run(addresses string) error {
-	file, err := contexts.Read(l.getenv)
+	file, err := contexts.Read(l.inv.Getenv)
 	if err != nil {
 		return err
 	}
 	if err := l.choose(&file, addresses); err != nil {
 		return err
 	}
-	l.link.servers = l.saved.Servers // for error messages
+	l.inv.Link.Servers = l.saved.Servers // for error messages
 	ca, err := l.authority()
 	if err != nil {
 		return err
@@ -138,17 +142,16 @@ func (l *login) run(addresses string) error {
 		contexts.WritePrivate(l.saved.Token, []byte(token+"\n"))); err != nil {
 		return err
 	}
-	l.link.take(&l.saved, func(string, string) bool { return false })
-	if l.conn, err = l.link.connect(l.preference(l.c)...); err != nil {
+	if err := l.inv.UseContext(l.c, &l.saved); err != nil {
 		return err
 	}
-	me, err := call(l.tool, l.c, waitDefault, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.WhoAmI,
+	me, err := invocation.Call(l.inv, l.c, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.WhoAmI,
 		&adminv1.WhoAmIRequest{})
 	if err != nil {
 		return err
 	}
 	// The context trusts what the cluster trusts: both authorities during a replacement, and one afterwards.
-	trusted, _ := call(l.tool, l.c, waitDefault, adminv1.NewClusterServiceClient,
+	trusted, _ := invocation.Call(l.inv, l.c, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetAuthorities, &adminv1.GetAuthoritiesRequest{})
 	if all := humanize.Each(trusted.GetAuthorities(), (*adminv1.Authority).GetCertificate); len(all) > 0 {
 		if err := contexts.WritePrivate(l.saved.CA, []byte(strings.Join(all, ""))); err != nil {
@@ -159,18 +162,18 @@ func (l *login) run(addresses string) error {
 		file.Contexts = append(file.Contexts, l.saved)
 	}
 	file.Contexts[file.Find(l.saved.Name)] = l.saved
-	return l.changeContexts(file, fmt.Sprintf("logged in as %s until %s; context %s is the default now",
+	return changeContexts(l.inv, file, fmt.Sprintf("logged in as %s until %s; context %s is the default now",
 		me.GetName(), me.GetExpireTime().AsTime().Local().Format("2006-01-02 15:04"), l.saved.Name))
 }
 
 // choose sets l.saved to the context that the login creates or renews.
 func (l *login) choose(file *contexts.File, addresses string) error {
-	folder, err := contexts.Folder(l.getenv)
+	folder, err := contexts.Folder(l.inv.Getenv)
 	if err != nil {
 		return err
 	}
 	s := &l.saved
-	s.Name = l.context
+	s.Name = l.inv.ContextName
 	for _, a := range strings.FieldsFunc(addresses, func(r rune) bool { return r == ',' }) {
 		a = strings.TrimSuffix(strings.TrimPrefix(a, "https://"), "/")
 		host, port, err := net.SplitHostPort(a)
@@ -180,7 +183,7 @@ func (l *login) choose(file *contexts.File, addresses string) error {
 		s.Servers = append(s.Servers, net.JoinHostPort(host, port))
 		s.Name = cmp.Or(s.Name, strings.Trim(strings.ReplaceAll(host, ":", "-"), "-"))
 	}
-	s.Name = cmp.Or(s.Name, l.getenv("PORT67_CONTEXT"), file.Current)
+	s.Name = cmp.Or(s.Name, l.inv.Getenv("PORT67_CONTEXT"), file.Current)
 	s.CA, s.Token = loginFiles(folder, s.Name)
 	if i := file.Find(s.Name); i >= 0 {
 		if file.Contexts[i].Token != s.Token {
@@ -192,11 +195,11 @@ func (l *login) choose(file *contexts.File, addresses string) error {
 	}
 	switch {
 	case len(s.Servers) == 0:
-		return usagef(l.c, "login: ADDRESS is missing")
+		return cli.Usagef(l.c, "login: ADDRESS is missing")
 	case !contextName.MatchString(s.Name) || s.Name == contexts.Local:
-		return usagef(l.c, "%q cannot be the name of a context: choose a name with --context", s.Name)
+		return cli.Usagef(l.c, "%q cannot be the name of a context: choose a name with --context", s.Name)
 	case l.user == "" && l.passwordFile != "":
-		return usagef(l.c, "--password-file also requires --user")
+		return cli.Usagef(l.c, "--password-file also requires --user")
 	}
 	return nil
 }
@@ -207,9 +210,9 @@ func loginFiles(folder, name string) (ca, token string) {
 }
 
 // forgetLogin deletes the files of a context, if a login has written them.
-func (t *tool) forgetLogin(saved *contexts.Context) {
-	folder, _ := contexts.Folder(t.getenv) // The contexts were read from there.
-	if ca, token := loginFiles(folder, saved.Name); saved.Token == token && !t.dryRun {
+func forgetLogin(inv *invocation.Invocation, saved *contexts.Context) {
+	folder, _ := contexts.Folder(inv.Getenv) // The contexts were read from there.
+	if ca, token := loginFiles(folder, saved.Name); saved.Token == token && !inv.DryRun {
 		_, _ = os.Remove(ca), os.Remove(token) // A token that remains expires within hours.
 	}
 }
@@ -230,14 +233,14 @@ func (l *login) authority() (ca []byte, err error) {
 	signs := func(ca []byte) bool { return client.TLS(poolOf(ca)).VerifyConnection(state) == nil }
 	root := state.PeerCertificates[len(state.PeerCertificates)-1].Raw
 	ca = certs.PEM(root)
-	seen, at := certs.Fingerprint(root), joinList(l.saved.Servers)
+	seen, at := certs.Fingerprint(root), output.Join(l.saved.Servers)
 	var given []byte
-	if l.link.ca != "" {
-		if given, err = readPEM(l.link.ca); err != nil {
+	if l.inv.Link.CA != "" {
+		if given, err = invocation.ReadPEM(l.inv.Link.CA); err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)
 		}
 	}
-	known, _ := readPEM(l.saved.CA) // The file is missing at the first contact.
+	known, _ := invocation.ReadPEM(l.saved.CA) // The file is missing at the first contact.
 	if l.fingerprint == "" {
 		for _, trusted := range [][]byte{given, known} {
 			if signs(trusted) {
@@ -265,21 +268,21 @@ func (l *login) authority() (ca []byte, err error) {
 		return nil, fmt.Errorf(remedy, at, fmt.Sprintf("--ca does not confirm the cluster (%v)", why), seen)
 	case len(known) > 0:
 		return nil, fmt.Errorf(remedy, at, "the cluster's authority has changed since the last login", seen)
-	case !l.interactive:
+	case !l.inv.Interactive:
 		return nil, fmt.Errorf(remedy, at, "this machine does not know the cluster's authority", seen)
 	}
-	return ca, l.confirm(l.c, "First contact with %s. The fingerprint of its authority is\n  %s\n"+
+	return ca, l.inv.Confirm(l.c, "First contact with %s. The fingerprint of its authority is\n  %s\n"+
 		"To compare, run this on a node:\n  %s\nTrust this cluster?", at, seen, fingerprintCommand)
 }
 
 // handshake returns the unverified certificates that a node presents to dhcpctl. It sends no data.
 func (l *login) handshake() (state tls.ConnectionState, err error) {
-	ctx, cancel := l.deadline(l.c, waitDefault)
+	ctx, cancel := l.inv.Deadline(l.c, invocation.WaitDefault)
 	defer cancel()
 	raw, err := client.DialFirst(ctx, l.saved.Servers)
 	if err != nil {
-		fmt.Fprintf(l.err, "dhcpctl: no node reachable: %s\n", strings.ReplaceAll(err.Error(), "\n", "; "))
-		return state, &doneError{exitUnreachable}
+		fmt.Fprintf(l.inv.Err, "dhcpctl: no node reachable: %s\n", strings.ReplaceAll(err.Error(), "\n", "; "))
+		return state, invocation.Exit(invocation.ExitUnreachable)
 	}
 	defer raw.Close()
 	conf := client.TLS(nil)
@@ -310,7 +313,7 @@ func (l *login) vouched(roots []byte) (ca []byte, err error) {
 // get returns a small page. It follows no redirects.
 func (l *login) get(transport *http.Transport, url string) ([]byte, error) {
 	defer transport.CloseIdleConnections()
-	ctx, cancel := l.deadline(l.c, 5*time.Second)
+	ctx, cancel := l.inv.Deadline(l.c, 5*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -329,22 +332,22 @@ func (l *login) get(transport *http.Transport, url string) ([]byte, error) {
 
 // withPassword logs in with a password, and returns the token.
 func (l *login) withPassword(conf *tls.Config) (string, error) {
-	password, err := l.passwordOnce(l.c, l.passwordFile, "Password of "+l.user)
+	password, err := readPasswordOnce(l.inv, l.c, l.passwordFile, "Password of "+l.user)
 	if err != nil {
 		return "", err
 	}
 	req := &adminv1.LoginRequest{Name: l.user, Password: password}
-	ctx, cancel := l.deadline(l.c, waitDefault)
+	ctx, cancel := l.inv.Deadline(l.c, invocation.WaitDefault)
 	defer cancel()
-	token, err := l.link.logIn(ctx, conf, req)
+	token, err := logIn(ctx, l.inv.Link, conf, req)
 	if !failover.IsMissing(err) {
 		return token, err
 	}
 	// Without a token, only a login shows whether a node has a quorum.
 	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), otherLoginsWait)
 	defer cancel()
-	for _, server := range l.link.servers[1:] {
-		token, other := l.link.at(server).logIn(ctx, conf, req)
+	for _, server := range l.inv.Link.Servers[1:] {
+		token, other := logIn(ctx, l.inv.Link.At(server), conf, req)
 		if other == nil || status.Code(other) != codes.Unavailable && ctx.Err() == nil {
 			return token, other
 		}
@@ -353,13 +356,75 @@ func (l *login) withPassword(conf *tls.Config) (string, error) {
 }
 
 // logIn sends a login to the first server that answers, and returns the token.
-func (l *link) logIn(ctx context.Context, conf *tls.Config, req *adminv1.LoginRequest) (string, error) {
+func logIn(ctx context.Context, l *invocation.Link, conf *tls.Config, req *adminv1.LoginRequest,
+) (string, error) {
 	conn, err := grpc.NewClient("passthrough:///"+certs.NodeServerName,
-		grpc.WithTransportCredentials(credentials.NewTLS(conf)), grpc.WithContextDialer(l.dialServers))
+		grpc.WithTransportCredentials(credentials.NewTLS(conf)), grpc.WithContextDialer(l.DialServers))
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
 	resp, err := adminv1.NewAccessServiceClient(conn).Login(ctx, req)
 	return resp.GetToken(), err
+}
+
+// signInWait is the time that a user may spend at the identity provider.
+const signInWait = 10 * time.Minute
+
+// withBrowser lets the user sign in with a browser, and returns the token that the browser hands back.
+func (l *login) withBrowser(conf *tls.Config) (string, error) {
+	conf.ServerName = certs.NodeServerName
+	page, err := l.get(&http.Transport{
+		TLSClientConfig: conf,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return l.inv.Link.DialServers(ctx, "")
+		},
+	}, "https://"+l.saved.Servers[0]+"/sign-in/provider")
+	var provider struct {
+		Name    string `json:"name"`
+		ToolURL string `json:"tool_url"`
+	}
+	if err != nil {
+		return "", err
+	}
+	if json.Unmarshal(page, &provider) != nil || provider.ToolURL == "" {
+		return "", cli.Usagef(l.c, "login: the node offers dhcpctl no single sign-on: add --user with your account")
+	}
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		return "", err
+	}
+	defer listener.Close()
+	request, open, err := ssocallback.New(listener.Addr().(*net.TCPAddr).AddrPort().Port())
+	if err != nil {
+		return "", err
+	}
+	tokens := make(chan string, 1)
+	server := &http.Server{ReadHeaderTimeout: invocation.WaitDefault}
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		token, err := open(r.URL)
+		if err != nil {
+			http.Error(w, "This is not the sign-in that dhcpctl waits for.", http.StatusBadRequest)
+			return
+		}
+		fmt.Fprintln(w, "You are signed in. Close this page, and return to dhcpctl.")
+		select {
+		case tokens <- token:
+		default:
+		}
+	})
+	go func() { _ = server.Serve(listener) }() // It ends with the listener.
+	fmt.Fprintf(l.inv.Err, "To sign in at %s, open this link in a browser on this machine:\n  %s%s\n"+
+		"Waiting for the browser. If it shows a refusal, press Ctrl-C.\n", provider.Name, provider.ToolURL, request)
+	ctx, cancel := l.inv.Deadline(l.c, signInWait)
+	defer cancel()
+	select {
+	case token := <-tokens:
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		_ = server.Shutdown(ctx) // The browser gets its page, unless it is slow.
+		return token, nil
+	case <-ctx.Done():
+		return "", errors.New("no browser has completed the sign-in: repeat the command, or add --user")
+	}
 }

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc"
 
 	"port67/client/contexts"
+	"port67/cmd/dhcpctl/invocation"
 	"port67/internal/certs"
 	"port67/internal/ssocallback"
 	"port67/server/admin"
@@ -69,9 +70,9 @@ func laptop(t *testing.T) func(typed, args string, code int, want string) {
 	return func(typed, args string, code int, want string) {
 		t.Helper()
 		var out bytes.Buffer
-		got := run(strings.Fields(args), terminal{
-			in: strings.NewReader(typed), out: &out, err: &out, interactive: typed != "", notLinux: true,
-			getenv: func(name string) string { return map[string]string{"HOME": home}[name] },
+		got := run(strings.Fields(args), invocation.Terminal{
+			In: strings.NewReader(typed), Out: &out, Err: &out, Interactive: typed != "", NotLinux: true,
+			Getenv: func(name string) string { return map[string]string{"HOME": home}[name] },
 		})
 		if got != code || !strings.Contains(out.String(), want) {
 			t.Errorf("dhcpctl %s: exit code %d and %q, want %d and %q", args, got, &out, code, want)
@@ -105,14 +106,14 @@ func TestLogin_Password(t *testing.T) {
 	sum := func() string { return fmt.Sprintf("%X", sha256.Sum256(shown.Load().Certificate[1])) }
 	types, ada := laptop(t), " --user ada --password-file "+fileWith(t, []byte("correct horse\r\n"))
 
-	types("", "login"+ada, exitUsage, "ADDRESS is missing")
-	types("", "login "+at+ada, exitRefused, sum()[:2]+":"+sum()[2:4]+":"+sum()[4:6])
-	types("n\n", "login "+at+ada, exitRefused, "the answer was not yes")
-	types("", "login --fingerprint 00 "+at+ada, exitRefused, "not 00")
-	types("y\n", "login "+at+" --user ada --password-file "+fileWith(t, []byte("wrong")), exitRefused, "password")
-	types("", "subnet list", exitUnreachable, "no cluster is chosen")
-	types("y\n", "login "+at+ada, exitDone, "logged in as ada")
-	types("", "subnet list", exitDone, "10.67.0.0/16")
+	types("", "login"+ada, invocation.ExitUsage, "ADDRESS is missing")
+	types("", "login "+at+ada, invocation.ExitRefused, sum()[:2]+":"+sum()[2:4]+":"+sum()[4:6])
+	types("n\n", "login "+at+ada, invocation.ExitRefused, "the answer was not yes")
+	types("", "login --fingerprint 00 "+at+ada, invocation.ExitRefused, "not 00")
+	types("y\n", "login "+at+" --user ada --password-file "+fileWith(t, []byte("wrong")), invocation.ExitRefused, "password")
+	types("", "subnet list", invocation.ExitUnreachable, "no cluster is chosen")
+	types("y\n", "login "+at+ada, invocation.ExitDone, "logged in as ada")
+	types("", "subnet list", invocation.ExitDone, "10.67.0.0/16")
 	tokens := func() (n int) {
 		cluster.Read(func(v storage.View) {
 			book := v.Accounts()
@@ -121,25 +122,25 @@ func TestLogin_Password(t *testing.T) {
 		return n
 	}
 	before := tokens()
-	types("", "logout", exitDone, "logged out of context 127.0.0.1")
+	types("", "logout", invocation.ExitDone, "logged out of context 127.0.0.1")
 	if after := tokens(); after != before-1 {
 		t.Errorf("%d tokens after the logout, want %d", after, before-1)
 	}
-	types("", "logout", exitDone, "already logged out")
-	types("", "subnet list", exitRefused, "dhcpctl login")
-	types("", "login"+ada, exitDone, "logged in as ada")
-	types("", "login", exitUsage, "add --user")
+	types("", "logout", invocation.ExitDone, "already logged out")
+	types("", "subnet list", invocation.ExitRefused, "dhcpctl login")
+	types("", "login"+ada, invocation.ExitDone, "logged in as ada")
+	types("", "login", invocation.ExitUsage, "add --user")
 
 	// A login drops an authority that the cluster no longer trusts.
 	retired := nodeChain(t)
 	both := fileWith(t, certs.PEM(shown.Load().Certificate[1], retired.Certificate[1]))
-	types("", "login --ca "+both+ada, exitDone, "logged in as ada")
+	types("", "login --ca "+both+ada, invocation.ExitDone, "logged in as ada")
 	shown.Store(retired)
-	types("y\n", "login"+ada, exitRefused, "has changed since the last login")
-	types("", "login --fingerprint "+sum()+ada, exitDone, "logged in as ada")
+	types("y\n", "login"+ada, invocation.ExitRefused, "has changed since the last login")
+	types("", "login --fingerprint "+sum()+ada, invocation.ExitDone, "logged in as ada")
 
-	types("", "context delete 127.0.0.1", exitDone, "deleted")
-	types("", "login "+at+ada, exitRefused, "does not know the cluster's authority")
+	types("", "context delete 127.0.0.1", invocation.ExitDone, "deleted")
+	types("", "login "+at+ada, invocation.ExitRefused, "does not know the cluster's authority")
 }
 
 // A certificate of the site for the node's address confirms the authority that the node sends.
@@ -156,10 +157,10 @@ func TestLogin_SiteCertificate(t *testing.T) {
 	types, login := laptop(t), "login --user ada "+site.URL
 
 	sent.Store(node)
-	types("", login, exitRefused, "does not know the cluster's authority")
-	types("", login+" --ca "+ca, exitUsage, "needs a password")
+	types("", login, invocation.ExitRefused, "does not know the cluster's authority")
+	types("", login+" --ca "+ca, invocation.ExitUsage, "needs a password")
 	sent.Store(nodeChain(t))
-	types("", login+" --ca "+ca, exitRefused, "--ca does not confirm")
+	types("", login+" --ca "+ca, invocation.ExitRefused, "--ca does not confirm")
 }
 
 // browserOfUser opens the links that dhcpctl prints.
@@ -194,7 +195,7 @@ func TestLogin_Browser(t *testing.T) {
 	defer node.Close()
 	servers := []string{node.Listener.Addr().String()}
 	l := login{
-		tool:  &tool{terminal: terminal{err: &browserOfUser{t: t}}, link: &link{servers: servers}},
+		inv:   &invocation.Invocation{Terminal: invocation.Terminal{Err: &browserOfUser{t: t}}, Link: &invocation.Link{Servers: servers}},
 		c:     &cobra.Command{},
 		saved: contexts.Context{Servers: servers},
 	}

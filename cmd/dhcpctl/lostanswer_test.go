@@ -11,6 +11,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"port67/cmd/dhcpctl/invocation"
 )
 
 // serveSilence returns the socket of a server that receives a request and never answers. If dies is true, the
@@ -49,9 +51,9 @@ func TestLostAnswer(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		code := run(append(strings.Fields(c.command), "--socket", c.socket),
-			terminal{out: &out, err: &out, getenv: func(string) string { return "" }})
-		if code != exitUnreachable || !strings.Contains(out.String(), c.want) {
-			t.Errorf("%s: exit code %d with %q, want %d with %q", c.command, code, &out, exitUnreachable, c.want)
+			invocation.Terminal{Out: &out, Err: &out, Getenv: func(string) string { return "" }})
+		if code != invocation.ExitUnreachable || !strings.Contains(out.String(), c.want) {
+			t.Errorf("%s: exit code %d with %q, want %d with %q", c.command, code, &out, invocation.ExitUnreachable, c.want)
 		}
 	}
 }

@@ -1,25 +1,25 @@
 // Dhcpctl is the operator's tool: it shows and changes a Port67 cluster through the admin API of any node.
 //
-// Each noun of the command line has a file that contains its verbs. The other files are shared: connect.go
-// connects to a node, context.go saves connection settings, output.go and encode.go print responses,
-// errors.go prints errors and chooses exit codes, lostanswer.go recognises an unknown outcome, complete.go
-// provides shell completion, and capturestream.go merges captures.
+// Each noun of the command line has a file that contains its verbs. A command is a function of an
+// invocation.Invocation, which holds the terminal and the connection. Package migrate has the commands
+// import, sync and rehearse, package configchange applies configurations, and package output formats results.
 //
 // This package is a shell.
 package main
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
+	"golang.org/x/term"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/migrate"
+	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/textfile"
 	"port67/storage/config"
@@ -29,51 +29,25 @@ import (
 func main() {
 	enableEscapes(os.Stdout)
 	enableEscapes(os.Stderr)
-	os.Exit(run(os.Args[1:], terminal{
-		in: os.Stdin, out: os.Stdout, err: os.Stderr, getenv: os.Getenv,
-		interactive: isTerminal(os.Stdin) && isTerminal(os.Stderr), notLinux: runtime.GOOS != "linux",
-		ownsProcess: true,
+	os.Exit(run(os.Args[1:], invocation.Terminal{
+		In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv,
+		Interactive: isTerminal(os.Stdin) && isTerminal(os.Stderr), NotLinux: runtime.GOOS != "linux",
+		OwnsProcess: true,
 	}))
 }
 
-// terminal holds the standard streams and the environment of the tool.
-type terminal struct {
-	in          io.Reader
-	out, err    io.Writer
-	getenv      func(string) string
-	interactive bool // a user is present and can answer prompts
-	notLinux    bool // no node can run on this machine
-	ownsProcess bool // nothing else runs in this process, so a command may tune the garbage collector
-}
-
-// tool holds the state of one invocation.
-type tool struct {
-	terminal
-	link   *link // how to reach a node
-	conn   *grpc.ClientConn
-	format string // -o
-	wait   time.Duration
-	yes    bool
-	dryRun bool
-	stale  bool
-	// context is the value of --context.
-	context string
-}
-
 // run carries out one command line and returns the exit code.
-func run(args []string, term terminal) int {
-	term.out, term.err = &inert{to: term.out}, &inert{to: term.err}
-	t := &tool{terminal: term}
-	root := t.root()
+func run(args []string, term invocation.Terminal) int {
+	term.Out = output.Inert(term.Out)
+	term.Err = output.Inert(term.Err)
+	inv := invocation.New(term, version())
+	defer inv.Disconnect()
+	root := rootCommand(inv)
 	if slices.ContainsFunc(args, asksForCompletions) {
-		t.complete(root)
+		addCompletions(inv, root)
 	}
 	root.SetArgs(trimAddresses(args))
-	code := t.explain(root.Execute()) // explain may send another request to the node.
-	if t.conn != nil {
-		_ = t.conn.Close() // No call is pending.
-	}
-	return code
+	return inv.Explain(root.Execute())
 }
 
 // trimAddresses removes the white space that surrounds addresses copied from web pages and spreadsheets.
@@ -99,8 +73,8 @@ func trimAddresses(args []string) []string {
 	return out
 }
 
-// root builds the command tree.
-func (t *tool) root() *cobra.Command {
+// rootCommand builds the command tree.
+func rootCommand(inv *invocation.Invocation) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dhcpctl",
 		Short: "Show and change a Port67 DHCP cluster",
@@ -128,29 +102,22 @@ be reached; 4 dhcpctl rehearse found differences.`,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 		Args:              cobra.ArbitraryArgs,
-		RunE:              nounOnly,
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return t.checkFlags(c) },
+		RunE:              cli.NounOnly,
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return inv.CheckFlags(c) },
 	}
 	cli.SetUsage(root, version())
-	root.SetIn(t.in)
-	root.SetOut(t.out)
-	root.SetErr(t.err)
-	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return usagef(c, "%v", err) })
+	root.SetIn(inv.In)
+	root.SetOut(inv.Out)
+	root.SetErr(inv.Err)
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return cli.Usagef(c, "%v", err) })
 	root.SetHelpCommand(helpCommand())
-	t.link = &link{notLinux: t.notLinux}
-	t.link.flags(root.PersistentFlags(), t.getenv)
-	root.PersistentFlags().StringVar(&t.context, "context", "",
-		"saved connection to use; see dhcpctl context (PORT67_CONTEXT)")
-	root.PersistentFlags().StringVarP(&t.format, "output", "o", "table",
-		"output format: table, wide (with more columns), json or yaml; csv for reservation list and lease list")
-	root.PersistentFlags().DurationVar(&t.wait, "timeout", 0,
-		"how long to wait for an answer (default 15s, longer for some commands)")
-	t.addGroups(root)
+	inv.AddGlobalFlags(root.PersistentFlags())
+	addGroups(inv, root)
 	return root
 }
 
 // addGroups adds all commands, grouped by task, with the daily ones first.
-func (t *tool) addGroups(root *cobra.Command) {
+func addGroups(inv *invocation.Invocation, root *cobra.Command) {
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
 		for _, c := range commands {
@@ -158,16 +125,18 @@ func (t *tool) addGroups(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	group("Every day", t.statusCommand(), t.deviceCommand(), t.leaseNoun(), t.reservationNoun(), t.subnetNoun(),
-		t.blockNoun(), t.configNoun(), t.alarmNoun(), t.doctorCommand(), t.explainCommand(), t.eventsCommand(),
-		t.topCommand(), t.consoleCommand())
-	group("Find faults", t.captureCommand(), t.checkNoun(), t.relayNoun(), t.needsLinux(t.probeCommand()),
-		t.needsLinux(t.loadCommand()))
-	group("Run the cluster", t.clusterNoun(), t.nodeNoun(), t.backupNoun())
-	group("Connect other systems", t.nameNoun(), t.zoneNoun(), t.receiverNoun(), t.sourceNoun(), t.syncNoun())
-	group("Move from or to another server", t.importNoun(), t.rehearseCommand(), t.exportNoun())
-	group("Access", t.loginCommand(), t.logoutCommand(), t.contextNoun(), t.userNoun(), t.auditNoun())
-	group("About dhcpctl", t.versionCommand(), t.completionCommand(), t.manCommand())
+	group("Every day", statusCommand(inv), deviceCommand(inv), leaseNoun(inv), reservationNoun(inv),
+		subnetNoun(inv), blockNoun(inv), configNoun(inv), alarmNoun(inv), doctorCommand(inv), explainCommand(inv),
+		eventsCommand(inv), topCommand(inv), consoleCommand(inv))
+	group("Find faults", captureCommand(inv), checkNoun(inv), relayNoun(inv), needsLinux(inv, probeCommand(inv)),
+		needsLinux(inv, loadCommand(inv)))
+	group("Run the cluster", clusterNoun(inv), nodeNoun(inv), backupNoun(inv))
+	group("Connect other systems", nameNoun(inv), zoneNoun(inv), receiverNoun(inv), sourceNoun(inv),
+		migrate.SyncNoun(inv))
+	group("Move from or to another server", migrate.ImportNoun(inv, importCSV(inv)),
+		migrate.RehearseCommand(inv), exportNoun(inv))
+	group("Access", loginCommand(inv), logoutCommand(inv), contextNoun(inv), userNoun(inv), auditNoun(inv))
+	group("About dhcpctl", versionCommand(inv), completionCommand(inv), manCommand(inv))
 	root.SetHelpCommandGroupID("About dhcpctl")
 }
 
@@ -186,38 +155,10 @@ func helpCommand() *cobra.Command {
 	}
 }
 
-// noun returns a command that only holds verbs.
-func noun(use, short, long string, verbs ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Long: long, Args: cobra.ArbitraryArgs, RunE: nounOnly}
-	c.AddCommand(verbs...)
-	return c
-}
-
-// nounOnly reports a missing or unknown verb.
-func nounOnly(c *cobra.Command, args []string) error {
-	if len(args) == 0 && !c.HasParent() {
-		return c.Help()
-	}
-	var verbs []string
-	for _, v := range c.Commands() {
-		if !v.Hidden {
-			verbs = append(verbs, v.Name())
-		}
-	}
-	if len(args) == 0 {
-		return usagef(c, "%s: a command is missing: use one of %s", c.CommandPath(), joinList(verbs))
-	}
-	c.SuggestionsMinimumDistance = 2 // edit distance
-	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
-		return usagef(c, "%s: unknown command %q: did you mean %s", c.CommandPath(), args[0], joinList(near))
-	}
-	return usagef(c, "%s: unknown command %q: use one of %s", c.CommandPath(), args[0], joinList(verbs))
-}
-
 // needsLinux makes a command refuse to run on other systems, before it checks its arguments.
-func (t *tool) needsLinux(c *cobra.Command) *cobra.Command {
+func needsLinux(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
 	c.Long += "\n\nThis command needs Linux."
-	if t.notLinux {
+	if inv.NotLinux {
 		c.Args = func(c *cobra.Command, _ []string) error {
 			return fmt.Errorf("%s needs Linux: run it on a Linux machine",
 				strings.TrimPrefix(c.CommandPath(), "dhcpctl "))
@@ -226,22 +167,5 @@ func (t *tool) needsLinux(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// changes adds --dry-run, which every command that changes something has.
-func (t *tool) changes(c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVar(&t.dryRun, "dry-run", false,
-		"check the request and show what it would do, but change nothing")
-	return c
-}
-
-// asks adds --yes and --dry-run to a command that asks for confirmation.
-func (t *tool) asks(c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
-	return t.changes(c)
-}
-
-// reads adds --stale to a read command that normally waits for the leader.
-func (t *tool) reads(c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVar(&t.stale, "stale", false,
-		"read the node's own copy of the data; this needs no quorum, but the data may be out of date")
-	return c
-}
+// isTerminal reports whether f is a terminal.
+func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }

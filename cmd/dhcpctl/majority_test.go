@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/authz"
@@ -60,14 +61,13 @@ func TestCommands_AboutOneNode(t *testing.T) {
 		"zone":              "check list",
 		"zone key":          "add delete list",
 	}
-	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	doctest.Every(tool.root(), func(c *cobra.Command) {
+	doctest.Every(commandTree(), func(c *cobra.Command) {
 		if c.HasSubCommands() {
 			return
 		}
 		noun := strings.TrimSpace(strings.TrimPrefix(c.Parent().CommandPath(), "dhcpctl"))
-		if listed := slices.Contains(strings.Fields(others[noun]), c.Name()); listed == tool.staysWithFirst(c) {
-			t.Errorf("%s: either mark it with aboutOneNode, or list it here", c.CommandPath())
+		if listed := slices.Contains(strings.Fields(others[noun]), c.Name()); listed == (c.Annotations["one-node"] != "") {
+			t.Errorf("%s: either mark it with invocation.AboutOneNode, or list it here", c.CommandPath())
 		}
 	})
 }
@@ -89,8 +89,8 @@ func TestServer_PrefersAQuorum(t *testing.T) {
 	dhcpctl := func(second, line string) (int, string) {
 		var out bytes.Buffer
 		args := append(strings.Fields(line), "--server", cutOff+","+second, "--cert", cert, "--key", key, "--ca", ca)
-		exit := run(args, terminal{
-			in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" },
+		exit := run(args, invocation.Terminal{
+			In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(string) string { return "" },
 		})
 		return exit, out.String()
 	}
@@ -105,13 +105,13 @@ func TestServer_PrefersAQuorum(t *testing.T) {
 		{"node show", "drained", true},
 		{"node show n1", "drained", false},
 	} {
-		if exit, out := dhcpctl(healthy, c.line); exit != exitDone || strings.Contains(out, c.text) != c.shown {
+		if exit, out := dhcpctl(healthy, c.line); exit != invocation.ExitDone || strings.Contains(out, c.text) != c.shown {
 			t.Errorf("%s: exit %d, want 0, and %q shown: %t:\n%s", c.line, exit, c.text, c.shown, out)
 		}
 	}
-	if exit, out := dhcpctl("127.0.0.1:1", "user list"); exit != exitUnreachable ||
+	if exit, out := dhcpctl("127.0.0.1:1", "user list"); exit != invocation.ExitUnreachable ||
 		!strings.Contains(out, storage.ErrNoLeader.Error()) {
-		t.Errorf("without a majority: exit %d, want %d with the node's refusal:\n%s", exit, exitUnreachable, out)
+		t.Errorf("without a majority: exit %d, want %d with the node's refusal:\n%s", exit, invocation.ExitUnreachable, out)
 	}
 
 	_, token := dhcpctl(healthy, "user token add robot")
@@ -122,7 +122,7 @@ func TestServer_PrefersAQuorum(t *testing.T) {
 	defer pipe.Close()
 	fmt.Fprintln(to, strings.Fields(token[strings.Index(token, "p67_"):])[0])
 	to.Close()
-	if exit, out := dhcpctl(healthy, fmt.Sprintf("subnet list --token-file /dev/fd/%d", pipe.Fd())); exit != exitDone {
+	if exit, out := dhcpctl(healthy, fmt.Sprintf("subnet list --token-file /dev/fd/%d", pipe.Fd())); exit != invocation.ExitDone {
 		t.Errorf("with a token from a pipe: exit %d:\n%s", exit, out)
 	}
 	if n := denials.Load(); n != 1 {
@@ -148,6 +148,6 @@ func TestLogin_PassesACutOffNode(t *testing.T) {
 	minority.Lose(storage.ErrNoLeader)
 	types := laptop(t)
 	types("", fmt.Sprintf("login %s --user ada --password-file %s --fingerprint %X", strings.Join(servers, ","),
-		fileWith(t, []byte("correct horse")), sha256.Sum256(shown.Certificate[1])), exitDone, "logged in as ada")
-	types("", "logout", exitDone, "logged out")
+		fileWith(t, []byte("correct horse")), sha256.Sum256(shown.Certificate[1])), invocation.ExitDone, "logged in as ada")
+	types("", "logout", invocation.ExitDone, "logged out")
 }

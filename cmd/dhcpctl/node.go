@@ -7,39 +7,42 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // nodeNoun returns the commands for individual nodes.
-func (t *tool) nodeNoun() *cobra.Command {
-	return noun("node", "Show nodes, and drain them for maintenance",
+func nodeNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("node", "Show nodes, and drain them for maintenance",
 		"Show nodes, and drain them for maintenance. To add or remove nodes, see dhcpctl cluster.",
-		t.nodeList(), t.nodeShow(), t.nodeDrain(), t.nodeUndrain(), t.nodeRenewCertificate(),
-		t.nodeRestart(), t.nodeForeignServers())
+		nodeList(inv), nodeShow(inv), nodeDrain(inv), nodeUndrain(inv), nodeRenewCertificate(inv),
+		nodeRestart(inv), nodeForeignServers(inv))
 }
 
 // nodeList returns the command that lists the nodes.
-func (t *tool) nodeList() *cobra.Command {
+func nodeList(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List the nodes",
 		Long:    "List the nodes, as seen by one of them. The command works without a quorum.",
 		Example: "  dhcpctl node list -o wide",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error { return t.nodeTable(resp.GetNodes(), wide) })
+			return inv.Show(resp, func(wide bool) error { return nodeTable(inv, resp.GetNodes(), wide) })
 		},
 	}
 }
 
 // nodeTable prints nodes as a table.
-func (t *tool) nodeTable(nodes []*adminv1.Node, wide bool) error {
-	table := columns{names: []string{
+func nodeTable(inv *invocation.Invocation, nodes []*adminv1.Node, wide bool) error {
+	table := output.Table{Columns: []string{
 		"NODE", "ROLE", "STATUS", "LAG", "ANSWERED", "SEEN", "+VERSION", "+PEER", "+ADMIN", "+ADDRESSES", "+ID",
 		"+BUCKETS", "+ROOM",
 	}}
@@ -48,18 +51,18 @@ func (t *tool) nodeTable(nodes []*adminv1.Node, wide bool) error {
 		total += n.GetAnswered()
 	}
 	for _, n := range nodes {
-		table.add(nodeName(n), enumWord(n.GetRole(), "NODE_ROLE_"), nodeStatus(n), n.GetLag(),
-			answeredShare(n, total), nodeSeen(n), orNone(n.GetVersion()), orNone(n.GetPeerAddress()),
-			orNone(n.GetAdminAddress()), orNone(joinList(n.GetAddresses())), n.GetId(), n.GetBuckets(),
-			orNone(n.GetRoom()))
+		table.Add(nodeName(n), enumWord(n.GetRole(), "NODE_ROLE_"), nodeStatus(n), n.GetLag(),
+			answeredShare(n, total), nodeSeen(n), output.OrNone(n.GetVersion()), output.OrNone(n.GetPeerAddress()),
+			output.OrNone(n.GetAdminAddress()), output.OrNone(output.Join(n.GetAddresses())), n.GetId(),
+			n.GetBuckets(), output.OrNone(n.GetRoom()))
 	}
-	return table.print(t.out, wide)
+	return table.Print(inv.Out, wide)
 }
 
 // answeredShare returns a node's share of the total leases that the nodes have granted or renewed recently.
 func answeredShare(n *adminv1.Node, total uint64) string {
 	if n.Answered == nil || total == 0 {
-		return none
+		return output.None
 	}
 	return fmt.Sprintf("%d%%", (100*n.GetAnswered()+total/2)/total)
 }
@@ -101,7 +104,7 @@ func nodeSeen(n *adminv1.Node) string {
 	case seen <= 0:
 		return "never"
 	}
-	return shortSpan(seen.Truncate(time.Second)) + " ago"
+	return output.ShortSpan(seen.Truncate(time.Second)) + " ago"
 }
 
 // enumWord turns NODE_ROLE_LEADER into leader.
@@ -110,48 +113,48 @@ func enumWord(e fmt.Stringer, prefix string) string {
 }
 
 // nodeShow returns the command that shows one node.
-func (t *tool) nodeShow() *cobra.Command {
-	return aboutOneNode(&cobra.Command{
+func nodeShow(inv *invocation.Invocation) *cobra.Command {
+	return invocation.AboutOneNode(&cobra.Command{
 		Use:     "show [NODE]",
 		Short:   "Show one node",
 		Long:    "Show one node by name or ID. Without NODE, show the node that dhcpctl is connected to.",
 		Example: "  dhcpctl node show n2",
-		Args:    between(0, "NODE"),
+		Args:    cli.Between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.GetNode, &adminv1.GetNodeRequest{Node: strings.Join(args, "")})
 			if err != nil {
 				return err
 			}
 			n := resp.GetNode()
-			return t.show(n, func(bool) error {
-				var p pairs
-				p.add("node", n.GetName())
-				p.add("id", n.GetId())
+			return inv.Show(n, func(bool) error {
+				var p output.Pairs
+				p.Add("node", n.GetName())
+				p.Add("id", n.GetId())
 				if n.GetRoom() != "" {
-					p.add("room", n.GetRoom())
+					p.Add("room", n.GetRoom())
 				}
-				p.add("role", enumWord(n.GetRole(), "NODE_ROLE_"))
-				p.add("status", nodeStatus(n))
-				p.add("seen", nodeSeen(n))
-				p.add("lag", fmt.Sprint(n.GetLag()))
+				p.Add("role", enumWord(n.GetRole(), "NODE_ROLE_"))
+				p.Add("status", nodeStatus(n))
+				p.Add("seen", nodeSeen(n))
+				p.Add("lag", fmt.Sprint(n.GetLag()))
 				if n.Answered != nil {
-					p.add("answered", fmt.Sprintf("%d in the last 10 minutes", n.GetAnswered()))
+					p.Add("answered", fmt.Sprintf("%d in the last 10 minutes", n.GetAnswered()))
 				}
-				p.add("buckets", fmt.Sprint(n.GetBuckets()))
-				p.add("version", n.GetVersion())
-				p.add("feature level", fmt.Sprint(n.GetLevel()))
-				p.add("peer address", n.GetPeerAddress())
-				p.add("admin address", n.GetAdminAddress())
-				p.add("addresses", joinList(n.GetAddresses()))
-				return p.print(t.out)
+				p.Add("buckets", fmt.Sprint(n.GetBuckets()))
+				p.Add("version", n.GetVersion())
+				p.Add("feature level", fmt.Sprint(n.GetLevel()))
+				p.Add("peer address", n.GetPeerAddress())
+				p.Add("admin address", n.GetAdminAddress())
+				p.Add("addresses", output.Join(n.GetAddresses()))
+				return p.Print(inv.Out)
 			})
 		},
 	})
 }
 
 // nodeForeignServers returns the command that lists other DHCP servers.
-func (t *tool) nodeForeignServers() *cobra.Command {
+func nodeForeignServers(inv *invocation.Invocation) *cobra.Command {
 	var node string
 	c := &cobra.Command{
 		Use:   "foreign-servers",
@@ -166,31 +169,31 @@ hours. STATUS is one of:
 
 Each node knows only its own links: ask the other nodes with --node.`,
 		Example: "  dhcpctl node foreign-servers",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := t.switchToNode(c, node); err != nil {
+			if err := switchToNode(inv, c, node); err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.ListForeignServers, &adminv1.ListForeignServersRequest{})
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error {
-				table := columns{names: []string{
+			return inv.Show(resp, func(wide bool) error {
+				table := output.Table{Columns: []string{
 					"SERVER", "INTERFACE", "HARDWARE", "STATUS", "HEARD", "NAMED", "LAST", "+SOURCE", "+SAID", "+OFFERED",
 				}}
 				for _, f := range resp.GetServers() {
-					table.add(f.GetAddress(), f.GetInterface(), orNone(f.GetHardwareAddress()), foreignStatus(f),
-						f.GetHeard(), f.GetNamed(), clock(f.GetLastSeen()),
-						orNone(f.GetSource()), orNone(f.GetLastReply()), orNone(f.GetOfferedAddress()))
+					table.Add(f.GetAddress(), f.GetInterface(), output.OrNone(f.GetHardwareAddress()), foreignStatus(f),
+						f.GetHeard(), f.GetNamed(), output.Clock(f.GetLastSeen()),
+						output.OrNone(f.GetSource()), output.OrNone(f.GetLastReply()), output.OrNone(f.GetOfferedAddress()))
 				}
-				return table.print(t.out, wide)
+				return table.Print(inv.Out, wide)
 			})
 		},
 	}
 	c.Flags().StringVar(&node, "node", "", "ask this node (default: the node that dhcpctl is connected to)")
-	return aboutOneNode(c)
+	return invocation.AboutOneNode(c)
 }
 
 // foreignStatus returns the STATUS column for another DHCP server.
@@ -207,8 +210,8 @@ func foreignStatus(f *adminv1.ForeignServer) string {
 }
 
 // nodeDrain returns the command that takes a node out of service.
-func (t *tool) nodeDrain() *cobra.Command {
-	return t.changes(&cobra.Command{
+func nodeDrain(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
 		Use:   "drain NODE",
 		Short: "Move the clients of a node to the other nodes",
 		Long: `Move the clients of a node to the other nodes, for maintenance. If the node is the
@@ -218,35 +221,36 @@ To let the node serve clients again, use dhcpctl node undrain.
 You need not drain a node before you stop or restart port67d, because the node drains
 itself.`,
 		Example: "  dhcpctl node drain n3",
-		Args:    exactly("NODE"),
+		Args:    cli.Exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.DrainNode, &adminv1.DrainNodeRequest{Node: args[0], ValidateOnly: t.dryRun})
+			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
+				adminv1.ClusterServiceClient.DrainNode,
+				&adminv1.DrainNodeRequest{Node: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			t.warn(resp.GetWarnings())
-			return t.report(resp, "node %s drained", resp.GetNode().GetName())
+			warn(inv, resp.GetWarnings())
+			return inv.Report(resp, "node %s drained", resp.GetNode().GetName())
 		},
 	})
 }
 
 // nodeUndrain returns the command that puts a node back into service.
-func (t *tool) nodeUndrain() *cobra.Command {
-	return t.changes(&cobra.Command{
+func nodeUndrain(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
 		Use:     "undrain NODE",
 		Short:   "Let a drained node serve clients again",
 		Long:    "Let a drained node serve its share of the clients again.",
 		Example: "  dhcpctl node undrain n3",
-		Args:    exactly("NODE"),
+		Args:    cli.Exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitLong, adminv1.NewClusterServiceClient,
+			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
 				adminv1.ClusterServiceClient.UndrainNode,
-				&adminv1.UndrainNodeRequest{Node: args[0], ValidateOnly: t.dryRun})
+				&adminv1.UndrainNodeRequest{Node: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "node %s is serving again", resp.GetNode().GetName())
+			return inv.Report(resp, "node %s is serving again", resp.GetNode().GetName())
 		},
 	})
 }

@@ -11,6 +11,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -53,10 +56,11 @@ func withoutNodeFlag(f *pflag.FlagSet, names *[]string) {
 
 // checkDeclaration asks for the confirmation that --without-node needs. A dry run finds the leases that the
 // question names.
-func (t *tool) checkDeclaration(c *cobra.Command, o oldDevice, dryRun func() (*adminv1.FreedAddresses, error),
+func checkDeclaration(inv *invocation.Invocation, c *cobra.Command, o oldDevice,
+	dryRun func() (*adminv1.FreedAddresses, error),
 ) error {
 	if !o.gone && len(o.without) > 0 {
-		return usagef(c, "%s: --without-node requires --old-device-gone", c.CommandPath())
+		return cli.Usagef(c, "%s: --without-node requires --old-device-gone", c.CommandPath())
 	}
 	if len(o.without) == 0 {
 		return nil
@@ -69,31 +73,31 @@ func (t *tool) checkDeclaration(c *cobra.Command, o oldDevice, dryRun func() (*a
 	for _, x := range freed.GetAddresses() {
 		questions = append(questions, offQuestion(o.without, x.GetAddress(), x.GetHolder(), x.GetUntilTime()))
 	}
-	return t.confirm(c, "%s", strings.Join(questions, "\n"))
+	return inv.Confirm(c, "%s", strings.Join(questions, "\n"))
 }
 
 // stated makes a change after checkDeclaration.
 func stated[R interface {
 	GetFreed() *adminv1.FreedAddresses
-}](t *tool, c *cobra.Command, o oldDevice,
+}](inv *invocation.Invocation, c *cobra.Command, o oldDevice,
 	change func(dry bool) (R, error),
 ) (none R, err error) {
-	err = t.checkDeclaration(c, o, func() (*adminv1.FreedAddresses, error) {
+	err = checkDeclaration(inv, c, o, func() (*adminv1.FreedAddresses, error) {
 		resp, err := change(true)
 		return resp.GetFreed(), err
 	})
 	if err != nil {
 		return none, err
 	}
-	return change(t.dryRun)
+	return change(inv.DryRun)
 }
 
 // updateMatching sends an update. A key that matches a reservation in each IP version is refused as
 // ambiguous, and only then means both. So a script can change the two reservations one after the other.
-func (t *tool) updateMatching(c *cobra.Command, req *adminv1.UpdateReservationRequest,
+func updateMatching(inv *invocation.Invocation, c *cobra.Command, req *adminv1.UpdateReservationRequest,
 ) (*adminv1.UpdateReservationResponse, error) {
 	send := func() (*adminv1.UpdateReservationResponse, error) {
-		return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+		return invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
 			adminv1.ReservationServiceClient.UpdateReservation, req)
 	}
 	address, _ := netip.ParseAddr(strings.TrimSpace(req.GetKey()))
@@ -116,7 +120,7 @@ func offUntil(until *timestamppb.Timestamp) string {
 	if until == nil {
 		return "off permanently"
 	}
-	return "off until " + clock(until)
+	return "off until " + output.Clock(until)
 }
 
 // describeFreed returns the lines about deleted leases, each after a line break.
@@ -141,22 +145,17 @@ func describeFreed(freed *adminv1.FreedAddresses, applied bool) string {
 	return words.String()
 }
 
-// describeBlock says what blocks the address of a reservation, and the remedy if there is one.
-func describeBlock(r *adminv1.Reservation) string {
-	return strings.TrimSuffix(r.GetBlocked().GetReason()+": "+r.GetBlocked().GetRemedy(), ": ")
-}
-
 // warnOfBlocks prints a warning for the first reservations whose addresses are blocked.
-func (t *tool) warnOfBlocks(list []*adminv1.Reservation) {
+func warnOfBlocks(inv *invocation.Invocation, list []*adminv1.Reservation) {
 	const shown = 10
 	var lines []string
 	for _, r := range list {
 		if x := r.GetBlocked(); x != nil && x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED {
-			lines = append(lines, describeBlock(r))
+			lines = append(lines, output.DescribeBlock(r))
 		}
 	}
 	if more := len(lines) - shown; more > 0 {
 		lines = append(lines[:shown], fmt.Sprintf("and %d more; -o json lists all", more))
 	}
-	t.warn(lines)
+	warn(inv, lines)
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/ops/load"
 	"port67/storage/configfile"
 	"port67/storage/option"
@@ -38,10 +41,10 @@ func (s *clientLocation) flags(f *pflag.FlagSet) {
 // complete returns the interface or the relay agent.
 func (s *clientLocation) complete(c *cobra.Command) (link string, agent load.Relay, err error) {
 	if (s.link == "") == (s.relay == "") {
-		return "", agent, usagef(c, "%s: either --interface or --relay is required", c.CommandPath())
+		return "", agent, cli.Usagef(c, "%s: either --interface or --relay is required", c.CommandPath())
 	}
 	if (s.relay == "") != (len(s.ask) == 0) {
-		return "", agent, usagef(c, "--relay and --dhcp-server must be used together: they specify the relay "+
+		return "", agent, cli.Usagef(c, "--relay and --dhcp-server must be used together: they specify the relay "+
 			"agent and the servers that it sends to")
 	}
 	if s.link != "" {
@@ -51,12 +54,12 @@ func (s *clientLocation) complete(c *cobra.Command) (link string, agent load.Rel
 		return s.link, agent, nil
 	}
 	if agent.GIAddr, err = netip.ParseAddr(s.relay); err != nil || !agent.GIAddr.Is4() {
-		return "", agent, usagef(c, "--relay %s: must be an IPv4 address", s.relay)
+		return "", agent, cli.Usagef(c, "--relay %s: must be an IPv4 address", s.relay)
 	}
 	for _, text := range s.ask {
 		a, err := netip.ParseAddr(text)
 		if err != nil || !a.Is4() {
-			return "", agent, usagef(c, "--dhcp-server %s: must be an IPv4 address", text)
+			return "", agent, cli.Usagef(c, "--dhcp-server %s: must be an IPv4 address", text)
 		}
 		agent.Servers = append(agent.Servers, a)
 	}
@@ -64,7 +67,7 @@ func (s *clientLocation) complete(c *cobra.Command) (link string, agent load.Rel
 }
 
 // probeCommand returns the command that simulates one client.
-func (t *tool) probeCommand() *cobra.Command {
+func probeCommand(inv *invocation.Invocation) *cobra.Command {
 	var p probe
 	c := &cobra.Command{
 		Use:   "probe",
@@ -84,17 +87,17 @@ server answers.`,
 		Example: `  dhcpctl probe --interface eth0
   dhcpctl probe --interface eth0 --bind
   dhcpctl probe --relay 10.68.0.1 --dhcp-server 10.67.0.2,10.67.0.3 --circuit-id port-7`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := p.complete(c); err != nil {
 				return err
 			}
 			if p.Bind && p.hardware != "" {
-				if err := t.confirm(c, "If %s has a lease, this releases it. Continue?", p.hardware); err != nil {
+				if err := inv.Confirm(c, "If %s has a lease, this releases it. Continue?", p.hardware); err != nil {
 					return err
 				}
 			}
-			return t.runProbe(c, &p)
+			return runProbe(inv, c, &p)
 		},
 	}
 	f := c.Flags()
@@ -104,7 +107,7 @@ server answers.`,
 		"hardware address of the client (default: derived from this machine's address)")
 	f.BoolVar(&p.Bind, "bind", false, "accept the first offer, and release the address at once")
 	f.DurationVar(&p.Wait, "wait", 2*time.Second, "how long to wait for answers")
-	f.BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVarP(&inv.Yes, "yes", "y", false, "do not ask for confirmation")
 	return c
 }
 
@@ -122,7 +125,7 @@ func (p *probe) complete(c *cobra.Command) (err error) {
 	if p.hardware != "" {
 		hw, err := configfile.ParseHardware(p.hardware)
 		if err != nil || len(hw) != 6 {
-			return usagef(c, "--hardware %s: must be an Ethernet address, as in 02:67:00:00:00:01", p.hardware)
+			return cli.Usagef(c, "--hardware %s: must be an Ethernet address, as in 02:67:00:00:00:01", p.hardware)
 		}
 		made = hw
 	}
@@ -132,20 +135,20 @@ func (p *probe) complete(c *cobra.Command) (err error) {
 
 // runProbe runs the simulated client. It prints each message as it is sent or received, or all messages at
 // the end for JSON and YAML output.
-func (t *tool) runProbe(c *cobra.Command, p *probe) error {
+func runProbe(inv *invocation.Invocation, c *cobra.Command, p *probe) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
-	people := !slices.Contains([]string{"json", "yaml"}, t.format)
+	people := !slices.Contains([]string{"json", "yaml"}, inv.Format)
 	var messages []any
 	err := p.Run(ctx, func(s load.ProbeMessage) {
 		if people {
-			t.printMessage(s, net.HardwareAddr(p.Hardware[:]).String())
+			printMessage(inv, s, net.HardwareAddr(p.Hardware[:]).String())
 			return
 		}
 		messages = append(messages, messageFields(s))
 	})
 	if !people {
-		if err := t.showFields([]field{{"messages", messages}}, nil); err != nil {
+		if err := inv.ShowFields([]output.Field{{Name: "messages", Value: messages}}, nil); err != nil {
 			return err
 		}
 	}
@@ -157,20 +160,20 @@ func (t *tool) runProbe(c *cobra.Command, p *probe) error {
 }
 
 // printMessage prints one message.
-func (t *tool) printMessage(s load.ProbeMessage, client string) {
+func printMessage(inv *invocation.Invocation, s load.ProbeMessage, client string) {
 	address := ""
 	if s.Address.IsValid() {
 		address = " " + s.Address.String()
 	}
 	if !s.From.IsValid() {
-		fmt.Fprintf(t.out, "%s%s from %s\n", s.Type, address, client)
+		fmt.Fprintf(inv.Out, "%s%s from %s\n", s.Type, address, client)
 		return
 	}
 	after := s.After.Round(10 * time.Microsecond)
-	fmt.Fprintf(t.out, "%s%s by %v after %v\n", s.Type, address, s.From, after)
+	fmt.Fprintf(inv.Out, "%s%s by %v after %v\n", s.Type, address, s.From, after)
 	for _, o := range s.Options {
 		name, value := formatOption(o)
-		fmt.Fprintf(t.out, "  %-3d %-26s %s\n", o.Code, name, value)
+		fmt.Fprintf(inv.Out, "  %-3d %-26s %s\n", o.Code, name, value)
 	}
 }
 
@@ -193,10 +196,10 @@ func formatOption(o load.ProbeOption) (name, value string) {
 }
 
 // messageFields returns one message for JSON and YAML output.
-func messageFields(s load.ProbeMessage) []field {
-	fields := []field{{"type", scalar(s.Type.String())}}
+func messageFields(s load.ProbeMessage) []output.Field {
+	fields := []output.Field{{Name: "type", Value: s.Type.String()}}
 	if s.Address.IsValid() {
-		fields = append(fields, field{"address", scalar(s.Address.String())})
+		fields = append(fields, output.Field{Name: "address", Value: s.Address.String()})
 	}
 	if !s.From.IsValid() {
 		return fields
@@ -204,10 +207,11 @@ func messageFields(s load.ProbeMessage) []field {
 	var options []any
 	for _, o := range s.Options {
 		name, value := formatOption(o)
-		options = append(options, []field{
-			{"code", scalar(o.Code)}, {"name", scalar(name)}, {"value", scalar(value)},
+		options = append(options, []output.Field{
+			{Name: "code", Value: o.Code}, {Name: "name", Value: name}, {Name: "value", Value: value},
 		})
 	}
-	return append(fields, field{"from", scalar(s.From.String())},
-		field{"after", scalar(fmt.Sprintf("%.6fs", s.After.Seconds()))}, field{"options", options})
+	return append(fields, output.Field{Name: "from", Value: s.From.String()},
+		output.Field{Name: "after", Value: fmt.Sprintf("%.6fs", s.After.Seconds())},
+		output.Field{Name: "options", Value: options})
 }

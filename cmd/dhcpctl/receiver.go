@@ -10,6 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -24,32 +27,32 @@ const (
 )
 
 // receiverNoun returns the commands for event receivers.
-func (t *tool) receiverNoun() *cobra.Command {
-	return noun("receiver", "Show and test event receivers, and set their keys",
+func receiverNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("receiver", "Show and test event receivers, and set their keys",
 		`Show and test the receivers to which the cluster sends events (event-receivers in the
 configuration), and set the keys that sign the events. See docs/operations/events.md.`,
-		t.receiverList(), t.receiverTest(), t.receiverResume(),
-		noun("key", "Set and delete the credentials for a receiver",
+		receiverList(inv), receiverTest(inv), receiverResume(inv),
+		cli.Noun("key", "Set and delete the credentials for a receiver",
 			`Set and delete the credentials that the cluster uses for a receiver. The credentials are
 stored on all nodes, and encrypted in backups. A secret is shown only once, when dhcpctl
 creates it.`,
-			t.receiverKeySet(), t.receiverKeyDelete()))
+			receiverKeySet(inv), receiverKeyDelete(inv)))
 }
 
-func (t *tool) receiverList() *cobra.Command {
-	return t.reads(&cobra.Command{
+func receiverList(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use: "list", Short: "List receivers",
 		Long: `List the event receivers with their progress, and any problem that prevents delivery.
 WAITING is the time of the oldest undelivered event.`,
-		Example: "  dhcpctl receiver list", Args: exactly(),
+		Example: "  dhcpctl receiver list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
-				adminv1.EventServiceClient.ListReceivers, &adminv1.ListReceiversRequest{Stale: t.stale})
+			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
+				adminv1.EventServiceClient.ListReceivers, &adminv1.ListReceiversRequest{Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error {
-				table := columns{names: []string{
+			return inv.Show(resp, func(wide bool) error {
+				table := output.Table{Columns: []string{
 					"NAME", "+TARGET", "+SIGNED", "+POSITION", "WAITING", "DROPPED", "SINCE", "TROUBLE",
 				}}
 				for _, r := range resp.GetReceivers() {
@@ -57,23 +60,24 @@ WAITING is the time of the oldest undelivered event.`,
 					if r.GetStopped() {
 						trouble += "; delivery is stopped until you run dhcpctl receiver resume " + r.GetName()
 					}
-					table.add(r.GetName(), r.GetTarget(), yesNo(r.GetSigned()), r.GetLogIndex(),
-						orNone(clock(r.GetWaitingTime())), r.GetDropped(), orNone(clock(r.GetTroubleTime())), orNone(trouble))
+					table.Add(r.GetName(), r.GetTarget(), yesNo(r.GetSigned()), r.GetLogIndex(),
+						output.OrNone(output.Clock(r.GetWaitingTime())), r.GetDropped(),
+						output.OrNone(output.Clock(r.GetTroubleTime())), output.OrNone(trouble))
 				}
-				return t.list(&table, wide, "no receivers: the configuration has no event-receivers")
+				return inv.List(&table, wide, "no receivers: the configuration has no event-receivers")
 			})
 		},
 	})
 }
 
-func (t *tool) receiverTest() *cobra.Command {
+func receiverTest(inv *invocation.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use: "test NAME", Short: "Send a test event to a receiver",
 		Long: `Send a test event to a receiver, from the node that dhcpctl is connected to. The exit
 code is 1 if the receiver does not accept the event.`,
-		Example: "  dhcpctl receiver test ipam", Args: exactly("NAME"),
+		Example: "  dhcpctl receiver test ipam", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitLong, adminv1.NewEventServiceClient,
+			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewEventServiceClient,
 				adminv1.EventServiceClient.TestReceiver, &adminv1.TestReceiverRequest{Name: args[0]})
 			if err != nil {
 				return err
@@ -82,37 +86,37 @@ code is 1 if the receiver does not accept the event.`,
 			if resp.GetTrouble() != "" {
 				said = "does not accept events: " + resp.GetTrouble()
 			}
-			if err := t.report(resp, "receiver %s %s", args[0], said); err != nil || resp.GetTrouble() == "" {
+			if err := inv.Report(resp, "receiver %s %s", args[0], said); err != nil || resp.GetTrouble() == "" {
 				return err
 			}
-			return &doneError{exitRefused}
+			return invocation.Exit(invocation.ExitRefused)
 		},
 	}
-	c.ValidArgsFunction = t.completeWith(t.receiverNames)
+	c.ValidArgsFunction = completeWith(inv, receiverNames)
 	return c
 }
 
-func (t *tool) receiverResume() *cobra.Command {
-	c := t.changes(&cobra.Command{
+func receiverResume(inv *invocation.Invocation) *cobra.Command {
+	c := inv.Changes(&cobra.Command{
 		Use: "resume NAME", Short: "Resume delivery to a receiver that answered 410 Gone",
 		Long: `Resume delivery to a receiver that has answered 410 Gone. The receiver gets all events
 that have happened since then, as far back as the nodes' history reaches.`,
-		Example: "  dhcpctl receiver resume ipam", Args: exactly("NAME"),
+		Example: "  dhcpctl receiver resume ipam", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
 				adminv1.EventServiceClient.ResumeReceiver,
-				&adminv1.ResumeReceiverRequest{Name: args[0], ValidateOnly: t.dryRun})
+				&adminv1.ResumeReceiverRequest{Name: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "receiver %s gets events again", args[0])
+			return inv.Report(resp, "receiver %s gets events again", args[0])
 		},
 	})
-	c.ValidArgsFunction = t.completeWith(t.receiverNames)
+	c.ValidArgsFunction = completeWith(inv, receiverNames)
 	return c
 }
 
-func (t *tool) receiverKeySet() *cobra.Command {
+func receiverKeySet(inv *invocation.Invocation) *cobra.Command {
 	var secret, authorization, authority string
 	c := &cobra.Command{
 		Use: "set NAME", Short: "Create a new signing secret, or set a receiver's credentials",
@@ -125,9 +129,9 @@ and no new secret is created. Use - for standard input.`,
 		Example: `  dhcpctl receiver key set ipam
   dhcpctl receiver key set ipam --authorization token.txt   # "Bearer …", in one line
   dhcpctl receiver key set siem --authority ca.crt`,
-		Args: exactly("NAME"),
+		Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			req := &adminv1.PutReceiverKeyRequest{Name: args[0], ValidateOnly: t.dryRun}
+			req := &adminv1.PutReceiverKeyRequest{Name: args[0], ValidateOnly: inv.DryRun}
 			made := ""
 			for _, from := range []struct {
 				name string
@@ -140,7 +144,7 @@ and no new secret is created. Use - for standard input.`,
 				if from.name == "" {
 					continue
 				}
-				text, err := t.readSecretFile(from.name)
+				text, err := readSecretFile(inv, from.name)
 				if err == nil {
 					err = from.set(text)
 				}
@@ -153,31 +157,31 @@ and no new secret is created. Use - for standard input.`,
 				_, _ = rand.Read(req.Secret) // It never fails.
 				made = secretPrefix + base64.StdEncoding.EncodeToString(req.Secret)
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
 				adminv1.EventServiceClient.PutReceiverKey, req)
 			if err != nil {
 				return err
 			}
-			if made != "" && !t.dryRun {
-				return t.showFields([]field{{"secret", scalar(made)}}, func(bool) error {
-					_, err := fmt.Fprintln(t.out, made)
+			if made != "" && !inv.DryRun {
+				return inv.ShowFields([]output.Field{{Name: "secret", Value: made}}, func(bool) error {
+					_, err := fmt.Fprintln(inv.Out, made)
 					return err
 				})
 			}
-			return t.report(resp, "key of receiver %s set", args[0])
+			return inv.Report(resp, "key of receiver %s set", args[0])
 		},
 	}
 	c.Flags().StringVar(&secret, "secret", "", "file with a secret, as in whsec_…")
 	c.Flags().StringVar(&authorization, "authorization", "", "file with the value of the Authorization header")
 	c.Flags().StringVar(&authority, "authority", "", "file with the CA certificates that verify the "+
 		"receiver's certificate")
-	c.ValidArgsFunction = t.completeWith(t.receiverNames)
-	return t.changes(c)
+	c.ValidArgsFunction = completeWith(inv, receiverNames)
+	return inv.Changes(c)
 }
 
 // readSecretFile reads a file, or standard input for -, and trims the surrounding white space.
-func (t *tool) readSecretFile(name string) (string, error) {
-	from := t.in
+func readSecretFile(inv *invocation.Invocation, name string) (string, error) {
+	from := inv.In
 	if name != "-" {
 		f, err := os.Open(name)
 		if err != nil {
@@ -202,28 +206,28 @@ func parseSecret(s string) ([]byte, error) {
 	return secret, nil
 }
 
-func (t *tool) receiverKeyDelete() *cobra.Command {
-	c := t.changes(&cobra.Command{
+func receiverKeyDelete(inv *invocation.Invocation) *cobra.Command {
+	c := inv.Changes(&cobra.Command{
 		Use: "delete NAME", Short: "Delete the credentials for a receiver",
 		Long:    "Delete the credentials for a receiver. Webhooks are not sent without a secret.",
-		Example: "  dhcpctl receiver key delete ipam", Args: exactly("NAME"),
+		Example: "  dhcpctl receiver key delete ipam", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
 				adminv1.EventServiceClient.DeleteReceiverKey,
-				&adminv1.DeleteReceiverKeyRequest{Name: args[0], ValidateOnly: t.dryRun})
+				&adminv1.DeleteReceiverKeyRequest{Name: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "key of receiver %s deleted", args[0])
+			return inv.Report(resp, "key of receiver %s deleted", args[0])
 		},
 	})
-	c.ValidArgsFunction = t.completeWith(t.receiverNames)
+	c.ValidArgsFunction = completeWith(inv, receiverNames)
 	return c
 }
 
 // receiverNames lists the names of the event receivers.
-func (t *tool) receiverNames(c *cobra.Command, _ string) ([]string, error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewEventServiceClient,
+func receiverNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewEventServiceClient,
 		adminv1.EventServiceClient.ListReceivers, &adminv1.ListReceiversRequest{Stale: true})
 	return humanize.Each(resp.GetReceivers(), (*adminv1.Receiver).GetName), err
 }

@@ -6,6 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"port67/cmd/dhcpctl/invocation"
+	"port67/server/rehearsal"
+	"port67/server/rehearsal/expectation"
+	"port67/storage/configfile"
 )
 
 // The captures in testdata/rehearse show clients of ISC dhcpd, Kea and dnsmasq, as tcpdump wrote them. In
@@ -16,7 +22,7 @@ func TestRehearse_RealServers(t *testing.T) {
 	t.Chdir("testdata/rehearse")
 	dhcpctl := func(line string) (string, string, int) {
 		var out, errs bytes.Buffer
-		code := run(strings.Fields(line), terminal{out: &out, err: &errs, getenv: func(string) string { return "" }})
+		code := run(strings.Fields(line), invocation.Terminal{Out: &out, Err: &errs, Getenv: func(string) string { return "" }})
 		return out.String(), errs.String(), code
 	}
 	edited := func(source string, edits ...string) string {
@@ -52,12 +58,12 @@ func TestRehearse_RealServers(t *testing.T) {
 		want []string
 	}{
 		{isc, 0, []string{"120 clients: 120 keep their address and settings.\n\nCompared 632 answers of ISC dhcpd"}},
-		{kea, exitDifferences, []string{"50 get no answer to a renewal."}},
+		{kea, invocation.ExitDifferences, []string{"50 get no answer to a renewal."}},
 		{kea + " --server-duid kea6.duid -o json", 0, []string{`"unchanged_count": 150`, `"differences": []`}},
 		{
 			isc + edited("isc dhcpd.conf", "2.1-10.67.2.250", "2.21-10.67.2.130", "PXEClient", "PXE-Client",
 				"  domain-name: example.org\n", ""),
-			exitDifferences,
+			invocation.ExitDifferences,
 			[]string{
 				"9 clients get no answer", "The pools are too small", "11 clients get another address",
 				"dhcpd.conf:8: range", "20 clients get no boot file", "Class pxe-2 has the old value",
@@ -66,12 +72,12 @@ func TestRehearse_RealServers(t *testing.T) {
 		},
 		{
 			kea + edited("kea kea4.conf kea6.conf", "1::100/120", "1::200/120", "db8::53", "db8::54"),
-			exitDifferences,
+			invocation.ExitDifferences,
 			[]string{"150 clients: 100 keep their address and settings, 50 get another address.", "kea6.conf:4: "},
 		},
-		{"--from dhcpd6.conf dhcpd6.pcap.gz", exitDifferences, []string{"6 get no answer to a renewal."}},
+		{"--from dhcpd6.conf dhcpd6.pcap.gz", invocation.ExitDifferences, []string{"6 get no answer to a renewal."}},
 		{
-			"--from dhcpd6.conf dhcpd6.pcap.gz" + edited("isc dhcpd6.conf", "68::100/", "68::200/"), exitDifferences,
+			"--from dhcpd6.conf dhcpd6.pcap.gz" + edited("isc dhcpd6.conf", "68::100/", "68::200/"), invocation.ExitDifferences,
 			[]string{
 				"6 clients: 0 keep their address and settings, 4 get another address, 2 get no answer to a renewal.",
 				"dhcpd6.conf:8: range6", "Add 00:01:00:01:32:c2:47:de:02:00:00:00:00:02 to server-duids.",
@@ -83,38 +89,88 @@ func TestRehearse_RealServers(t *testing.T) {
 			0, []string{"6 clients: 6 keep their address and settings."},
 		},
 		{
-			"--from dnsmasq.conf --leases dnsmasq.leases dnsmasq.pcap.gz", exitDifferences,
+			"--from dnsmasq.conf --leases dnsmasq.leases dnsmasq.pcap.gz", invocation.ExitDifferences,
 			[]string{"10 clients: 8 keep their address and settings, 2 get no next server.", "dnsmasq.conf:10: dhcp-boot"},
 		},
 		{
 			"--from windows.xml --leases windows.xml kea.pcap.gz", 0,
 			[]string{"100 clients: 100 keep their address and settings. 1 more client keeps its address, but is not"},
 		},
-		{split, exitDifferences, []string{"1 gets another address"}},
+		{split, invocation.ExitDifferences, []string{"1 gets another address"}},
 		{split + " --reservations " + table, 0, []string{"1 client: 1 keeps its address."}},
-		{split + " --reservations " + stray, exitRefused, []string{"stray.csv: row 2: the row has no"}},
-		{"--from windows.xml --reservations " + table, exitUsage, []string{"needs --config"}},
-		{"--from windows.xml --mclt soon", exitUsage, []string{`--mclt: "soon" is not a duration`}},
-		{"--from dnsmasq.conf --leases " + broken, exitDifferences, []string{
+		{split + " --reservations " + stray, invocation.ExitRefused, []string{"stray.csv: row 2: the row has no"}},
+		{"--from windows.xml --reservations " + table, invocation.ExitUsage, []string{"needs --config"}},
+		{"--from windows.xml --mclt soon", invocation.ExitUsage, []string{`--mclt: "soon" is not a duration`}},
+		{"--from dnsmasq.conf --leases " + broken, invocation.ExitDifferences, []string{
 			"1 client: 1 keeps its address. 1 statement could not be checked. 1 lease could not be read.\n",
 			"1 omitted statement could not be checked\n  cause ",
 		}},
-		{"--from dhcpd.conf --leases " + unread, exitDifferences, []string{"its address. 1 lease could not be read.\n"}},
+		{"--from dhcpd.conf --leases " + unread, invocation.ExitDifferences, []string{"its address. 1 lease could not be read.\n"}},
 		{
-			"--from windows.xml kea.pcap.gz" + edited("microsoft windows.xml", "0.53", "0.54"), exitDifferences,
+			"--from windows.xml kea.pcap.gz" + edited("microsoft windows.xml", "0.53", "0.54"), invocation.ExitDifferences,
 			[]string{"100 get another DNS server", "windows.xml:5: <OptionValue>"},
 		},
 		{"--from dhcpd.conf", 0, []string{"1 client: 1 keeps its address."}},
-		{isc + " --old-server 10.67.0.9", exitRefused, []string{"the answers are from 10.67.0.2"}},
-		{"--from dhcpd.conf kea4.conf", exitRefused, []string{"kea4.conf is not a pcap or pcapng file"}},
-		{"--from kea.pcap.gz", exitRefused, []string{"is not a configuration of Kea"}},
-		{"", exitUsage, []string{"--from is required"}},
+		{isc + " --old-server 10.67.0.9", invocation.ExitRefused, []string{"the answers are from 10.67.0.2"}},
+		{"--from dhcpd.conf kea4.conf", invocation.ExitRefused, []string{"kea4.conf is not a pcap or pcapng file"}},
+		{"--from kea.pcap.gz", invocation.ExitRefused, []string{"is not a configuration of Kea"}},
+		{"", invocation.ExitUsage, []string{"--from is required"}},
 	} {
 		out, errs, code := dhcpctl("rehearse " + c.args)
 		for _, want := range c.want {
 			if code != c.code || !strings.Contains(out+errs, want) {
 				t.Errorf("%s: got exit code %d and\n%s%s\nwant %d and %q", c.args, code, out, errs, c.code, want)
 				break
+			}
+		}
+	}
+}
+
+// The expectations from the captures of real servers are short, hold for the import, and notice a change.
+func TestRehearse_WriteExpectations(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir("testdata/rehearse")
+	dhcpctl := func(line string) (string, string, int) {
+		var out, errs bytes.Buffer
+		code := run(strings.Fields(line), invocation.Terminal{Out: &out, Err: &errs, Getenv: func(string) string { return "" }})
+		return out.String(), errs.String(), code
+	}
+	for _, c := range []struct{ source, args, wrote, old, changed, want string }{
+		{
+			"isc dhcpd.conf", "--from dhcpd.conf dhcpd.pcap.gz", "1 reserved device and 2 kinds of client",
+			"pxe.0", "pxe.1", "boot-file-name: pxe.1",
+		},
+		{
+			"kea kea4.conf kea6.conf", "--from kea4.conf --from kea6.conf --server-duid kea6.duid kea.pcap.gz",
+			"0 reserved devices and 2 kinds", "length: 56", "length: 60", "length: 60",
+		},
+	} {
+		name := filepath.Join(dir, c.source[:3])
+		line := "rehearse " + c.args + " --write-expectations " + name
+		if _, errs, code := dhcpctl(line); code != 0 || !strings.Contains(errs, c.wrote) {
+			t.Fatalf("%s: got exit code %d and %q, want 0 and %q", line, code, errs, c.wrote)
+		}
+		if _, errs, code := dhcpctl(line); code != invocation.ExitRefused || !strings.Contains(errs, "exists") {
+			t.Errorf("%s: got exit code %d and %q for an existing file, want a refusal", line, code, errs)
+		}
+		src, _ := os.ReadFile(name)
+		imported, _, _ := dhcpctl("import " + c.source)
+		for text, want := range map[string]string{imported: "", strings.Replace(imported, c.old, c.changed, 1): c.want} {
+			conf, _ := configfile.Decode("dhcp.yaml", []byte(text))
+			stage, err := rehearsal.NewStage(conf, time.Now())
+			if err != nil {
+				t.Fatal(err)
+			}
+			file, problems := expectation.Read(name, src, stage.View().Config())
+			if file == nil {
+				t.Fatal(problems)
+			}
+			got := ""
+			for _, d := range file.Check(stage) {
+				got += d.Got
+			}
+			if got != want {
+				t.Errorf("%s: got differences %q, want %q, from\n%s", c.source, got, want, src)
 			}
 		}
 	}

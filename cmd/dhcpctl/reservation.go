@@ -11,6 +11,10 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/devicetable"
 	"port67/server/admin/reservationapi"
@@ -24,8 +28,8 @@ const (
 )
 
 // reservationNoun returns the commands for reservations.
-func (t *tool) reservationNoun() *cobra.Command {
-	return noun("reservation", "Show and change reservations",
+func reservationNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("reservation", "Show and change reservations",
 		`Show and change reservations, which give an address or settings to one client.
 
 By default, reservations that you add with these commands are stored separately from the
@@ -39,29 +43,7 @@ class, a prefix, RARP or the subnet global. It then gets the key keep, so config
 does not remove it either. Each edit of the file creates a new revision of the
 configuration. An addition with --comment also creates a revision, but a rollback does
 not remove a reservation that is outside the file.`,
-		t.reservationList(), t.reservationAdd(), t.reservationUpdate(), t.reservationDelete())
-}
-
-// edit holds the flags that all configuration edits share.
-type edit struct {
-	comment  string
-	expected uint64
-	// amend, if not nil, completes the preview of a new text before the user is asked.
-	amend func(*adminv1.DiffConfigResponse) error
-}
-
-// flags adds the flags of an edit.
-func (e *edit) flags(f *pflag.FlagSet) {
-	f.StringVar(&e.comment, "comment", "", "reason for the change, shown by config history or audit list")
-	f.Uint64Var(&e.expected, "expect-revision", 0, "fail if the configuration is not at this revision")
-}
-
-// revision returns the expected revision, nil if the user gave none.
-func (e *edit) revision(c *cobra.Command) *uint64 {
-	if !c.Flags().Changed("expect-revision") {
-		return nil
-	}
-	return &e.expected
+		reservationList(inv), reservationAdd(inv), reservationUpdate(inv), reservationDelete(inv))
 }
 
 // reservationFlags adds a flag for each field of a reservation. The flags write to r.
@@ -132,7 +114,7 @@ func dropEmpty(r *adminv1.Reservation) {
 }
 
 // reservationList returns the command that lists reservations.
-func (t *tool) reservationList() *cobra.Command {
+func reservationList(inv *invocation.Invocation) *cobra.Command {
 	var outside bool
 	var subnet, search string
 	c := &cobra.Command{
@@ -144,21 +126,21 @@ import csv can read back.`,
 		Example: `  dhcpctl reservation list --subnet 10.67.0.0/16
   dhcpctl reservation list --search printer
   dhcpctl reservation list -o csv > devices.csv`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			all, err := t.allReservations(c, subnet, search)
+			all, err := allReservations(inv, c, subnet, search)
 			if err != nil {
 				return err
 			}
 			all.Reservations = slices.DeleteFunc(all.Reservations, func(r *adminv1.Reservation) bool {
 				return outside && r.GetNumber() == 0
 			})
-			if t.format == formatCSV {
-				return devicetable.Write(t.out, all.GetReservations())
+			if inv.Format == invocation.FormatCSV {
+				return devicetable.Write(inv.Out, all.GetReservations())
 			}
-			return t.show(all, func(wide bool) error {
-				defer t.warnOfBlocks(all.GetReservations())
-				return t.reservationTable(all.GetReservations(), wide)
+			return inv.Show(all, func(wide bool) error {
+				defer warnOfBlocks(inv, all.GetReservations())
+				return reservationTable(inv, all.GetReservations(), wide)
 			})
 		},
 	}
@@ -166,18 +148,18 @@ import csv can read back.`,
 		"only reservations in this subnet; global: those that belong to no subnet")
 	c.Flags().StringVar(&search, "search", "", "only reservations that contain this text")
 	c.Flags().BoolVar(&outside, "outside-file", false, "only reservations outside the configuration file")
-	return t.reads(tabular(c))
+	return inv.Reads(invocation.Tabular(c))
 }
 
 // allReservations returns all pages of a list.
-func (t *tool) allReservations(c *cobra.Command, subnet, search string,
+func allReservations(inv *invocation.Invocation, c *cobra.Command, subnet, search string,
 ) (*adminv1.ListReservationsResponse, error) {
 	all := &adminv1.ListReservationsResponse{}
 	for {
-		page, err := call(t, c, waitDefault, adminv1.NewReservationServiceClient,
+		page, err := invocation.Call(inv, c, adminv1.NewReservationServiceClient,
 			adminv1.ReservationServiceClient.ListReservations, &adminv1.ListReservationsRequest{
 				PageSize: reservationPage, PageToken: all.GetNextPageToken(), Subnet: subnet,
-				Search: search, Stale: t.stale,
+				Search: search, Stale: inv.Stale,
 			})
 		if err != nil {
 			return nil, err
@@ -191,8 +173,8 @@ func (t *tool) allReservations(c *cobra.Command, subnet, search string,
 }
 
 // reservationTable prints reservations as a table.
-func (t *tool) reservationTable(rs []*adminv1.Reservation, wide bool) error {
-	table := columns{names: []string{
+func reservationTable(inv *invocation.Invocation, rs []*adminv1.Reservation, wide bool) error {
+	table := output.Table{Columns: []string{
 		"ADDRESS", "CLIENT", "HOSTNAME", "SUBNET", "+NAME", "+NOTE", "+LABELS", "+OPTIONS", "+SOURCE",
 	}}
 	labels := reservationapi.Named("labels")
@@ -201,18 +183,19 @@ func (t *tool) reservationTable(rs []*adminv1.Reservation, wide bool) error {
 		for _, o := range slices.Concat(r.GetOptions(), r.GetOptions6()) {
 			options = append(options, nameOr(o.GetName(), fmt.Sprint(o.GetCode()))+"="+o.GetValue())
 		}
-		table.add(orNone(describeReserved(r)), strings.Join(identifiersOf(r), ", "), orNone(r.GetHostname()),
-			r.GetSubnet(), orNone(r.GetName()), orNone(r.GetNote()), orNone(joinList(labels.Values(r))),
-			orNone(joinList(options)), orNone(r.GetSource()))
+		table.Add(output.OrNone(describeReserved(r)), strings.Join(identifiersOf(r), ", "),
+			output.OrNone(r.GetHostname()), r.GetSubnet(), output.OrNone(r.GetName()), output.OrNone(r.GetNote()),
+			output.OrNone(output.Join(labels.Values(r))),
+			output.OrNone(output.Join(options)), output.OrNone(r.GetSource()))
 	}
-	return t.list(&table, wide, "no reservations")
+	return inv.List(&table, wide, "no reservations")
 }
 
 // reservationName describes a reservation in a message.
 func reservationName(r *adminv1.Reservation) string {
 	client := strings.Join(identifiersOf(r), ", ")
 	if describeReserved(r) == "" && r.GetSubnet() == "" { // a refused row of a table
-		return orNone(client)
+		return output.OrNone(client)
 	} else if describeReserved(r) == "" {
 		return client + " in " + r.GetSubnet()
 	} else if client == "" {
@@ -251,9 +234,9 @@ func identifiersOf(r *adminv1.Reservation) []string {
 }
 
 // reservationAdd returns the command that adds a reservation.
-func (t *tool) reservationAdd() *cobra.Command {
+func reservationAdd(inv *invocation.Invocation) *cobra.Command {
 	r := &adminv1.Reservation{}
-	var e edit
+	var e configchange.Flags
 	var old oldDevice
 	c := &cobra.Command{
 		Use:   "add",
@@ -273,26 +256,27 @@ addresses for reservations that are written to the configuration file.`,
 			"  dhcpctl reservation add --address 10.67.0.100 --hardware 02:67:00:00:00:01\n" +
 			"  dhcpctl reservation add --address 10.67.0.105 --circuit-id 0004000a --remote-id text:switch-7\n" +
 			"  dhcpctl reservation add --address 2001:db8:67::100 --client-id duid:00030001026700000001",
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if dropEmpty(r); len(identifiersOf(r)) == 0 {
-				return usagef(c, "%s: --hardware, --client-id, --circuit-id, --remote-id, --relay-id or "+
+				return cli.Usagef(c, "%s: --hardware, --client-id, --circuit-id, --remote-id, --relay-id or "+
 					"--class is required", c.CommandPath())
 			}
-			return t.addReservation(c, &e, old, r)
+			return addReservation(inv, c, &e, old, r)
 		},
 	}
 	reservationFlags(c.Flags(), r)
-	e.flags(c.Flags())
+	e.AddTo(c.Flags())
 	old.flags(c)
-	return t.asks(c)
+	return inv.Asks(c)
 }
 
 // addReservation adds a reservation and prints the result.
-func (t *tool) addReservation(c *cobra.Command, e *edit, old oldDevice, r *adminv1.Reservation) error {
-	t.markTexts(c, r)
+func addReservation(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags, old oldDevice,
+	r *adminv1.Reservation) error {
+	markTexts(inv, c, r)
 	req := &adminv1.CreateReservationRequest{
-		Reservation: r, Comment: e.comment, ExpectedRevision: e.revision(c),
+		Reservation: r, Comment: e.Comment, ExpectedRevision: e.Expected(c),
 		OldDeviceGone: old.gone, WithoutNodes: old.without,
 	}
 	if r.GetAddress() == nextAddress {
@@ -300,43 +284,34 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, old oldDevice, r *admin
 	} else if r.GetAddress()+r.GetHostname() == "" && r.GetSubnet() != "" && !c.Flags().Changed("address") {
 		req.ChooseAddress = true
 		hasOptions := len(r.GetOptions())+len(r.GetOptions6()) > 0
-		if hasOptions || e.comment != "" || reservationapi.WhyInFile(req) != "" {
+		if hasOptions || e.Comment != "" || reservationapi.WhyInFile(req) != "" {
 			req.ChooseAddress = false // Such a reservation gets an address only with --address next.
 		}
 	}
-	resp, err := stated(t, c, old, func(dry bool) (*adminv1.CreateReservationResponse, error) {
+	resp, err := stated(inv, c, old, func(dry bool) (*adminv1.CreateReservationResponse, error) {
 		req.ValidateOnly = dry
-		return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+		return invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
 			adminv1.ReservationServiceClient.CreateReservation, req)
 	})
 	if err != nil {
 		return err
 	}
-	t.warn(resp.GetWarnings())
-	words := e.describeRevision(c, resp.GetReservation(), resp.GetRevision())
-	if e.comment != "" && resp.GetRevision() != 0 { // A comment creates a revision for a record, too.
+	warn(inv, resp.GetWarnings())
+	words := e.DescribeRevision(c, resp.GetReservation(), resp.GetRevision())
+	if e.Comment != "" && resp.GetRevision() != 0 { // A comment creates a revision for a record, too.
 		words = fmt.Sprintf(", revision %d", resp.GetRevision())
 	}
-	if why := resp.GetFileReason(); t.dryRun && why != "" {
+	if why := resp.GetFileReason(); inv.DryRun && why != "" {
 		words += "\nThe reservation goes into the configuration file, because " + why + "."
-	} else if t.dryRun && resp.GetReservation().GetNumber() != 0 {
+	} else if inv.DryRun && resp.GetReservation().GetNumber() != 0 {
 		words += "\nThe reservation is stored outside the configuration file, because nothing requires the file."
 	}
-	words += describeFreed(resp.GetFreed(), !t.dryRun)
-	return t.report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), words)
+	words += describeFreed(resp.GetFreed(), !inv.DryRun)
+	return inv.Report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), words)
 }
 
 // nextAddress is the value of --address that lets the cluster choose the address.
 const nextAddress = "next"
-
-// describeRevision returns ", revision N" if r is in the configuration file or the user expected a revision,
-// and "" otherwise.
-func (e *edit) describeRevision(c *cobra.Command, r *adminv1.Reservation, revision uint64) string {
-	if revision == 0 || r.GetNumber() != 0 && e.revision(c) == nil {
-		return ""
-	}
-	return fmt.Sprintf(", revision %d", revision)
-}
 
 // keyHelp explains the argument KEY.
 const keyHelp = `KEY identifies the reservation by the name of its device, its address, a hardware
@@ -348,9 +323,9 @@ const rarpWarning = "a device that got its address by RARP may still use it, bec
 	"switch the device off before another client can get the address"
 
 // reservationUpdate returns the command that changes a reservation.
-func (t *tool) reservationUpdate() *cobra.Command {
+func reservationUpdate(inv *invocation.Invocation) *cobra.Command {
 	r := &adminv1.Reservation{}
-	var e edit
+	var e configchange.Flags
 	var old oldDevice
 	var unlabel []string
 	c := &cobra.Command{
@@ -361,7 +336,7 @@ value clears a field. --label replaces all labels, and --option all options.
 
 ` + familiesHelp + "\n\n" + keyHelp,
 		Example: "  dhcpctl reservation update 10.67.0.100 --hardware 02:67:00:00:00:02 --old-device-gone",
-		Args:    exactly("KEY"),
+		Args:    cli.Exactly("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			var paths, flags []string
 			for _, f := range reservationapi.Fields() {
@@ -376,63 +351,63 @@ value clears a field. --label replaces all labels, and --option all options.
 				paths = append(paths, "labels."+key)
 			}
 			if len(paths) == 0 && !old.gone {
-				return usagef(c, "%s: nothing to change: give at least one of --%s", c.CommandPath(),
+				return cli.Usagef(c, "%s: nothing to change: give at least one of --%s", c.CommandPath(),
 					strings.Join(flags, ", --"))
 			}
 			dropEmpty(r)
-			t.markTexts(c, r)
-			return t.updateReservation(c, &e, old, &adminv1.UpdateReservationRequest{
+			markTexts(inv, c, r)
+			return updateReservation(inv, c, &e, old, &adminv1.UpdateReservationRequest{
 				Key: args[0], Subnet: r.GetSubnet(), Reservation: r, UpdateMask: &fieldmaskpb.FieldMask{Paths: paths},
-				Comment: e.comment, OldDeviceGone: old.gone, WithoutNodes: old.without,
+				Comment: e.Comment, OldDeviceGone: old.gone, WithoutNodes: old.without,
 				BothFamilies: r.GetSubnet() == "" && old.gone,
 			})
 		},
 	}
 	reservationFlags(c.Flags(), r)
 	c.Flags().StringArrayVar(&unlabel, "remove-label", nil, "key of a label to remove; may be repeated")
-	e.flags(c.Flags())
+	e.AddTo(c.Flags())
 	old.flags(c)
-	return t.asks(c)
+	return inv.Asks(c)
 }
 
 // updateReservation changes a reservation and prints the result.
-func (t *tool) updateReservation(c *cobra.Command, e *edit, old oldDevice,
+func updateReservation(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags, old oldDevice,
 	req *adminv1.UpdateReservationRequest,
 ) error {
-	resp, err := stated(t, c, old, func(dry bool) (*adminv1.UpdateReservationResponse, error) {
+	resp, err := stated(inv, c, old, func(dry bool) (*adminv1.UpdateReservationResponse, error) {
 		req.ValidateOnly = dry
-		if dry == t.dryRun { // A refusal may have to write a new revision, which a dry run cannot.
-			req.ExpectedRevision = e.revision(c)
+		if dry == inv.DryRun { // A refusal may have to write a new revision, which a dry run cannot.
+			req.ExpectedRevision = e.Expected(c)
 		}
-		return t.updateMatching(c, req)
+		return updateMatching(inv, c, req)
 	})
 	if err != nil {
 		return err
 	}
-	t.warn(resp.GetWarnings())
-	r, freed := resp.GetReservation(), describeFreed(resp.GetFreed(), !t.dryRun)
+	warn(inv, resp.GetWarnings())
+	r, freed := resp.GetReservation(), describeFreed(resp.GetFreed(), !inv.DryRun)
 	if len(req.GetUpdateMask().GetPaths()) == 0 {
-		return t.report(resp, "%s", strings.TrimSpace(freed))
+		return inv.Report(resp, "%s", strings.TrimSpace(freed))
 	}
 	moves := c.Flags().Changed("address") || c.Flags().Changed("hardware")
 	if r.GetRarp() && moves || !r.GetRarp() && c.Flags().Changed("rarp") {
-		t.warn([]string{rarpWarning})
+		warn(inv, []string{rarpWarning})
 	}
-	t.remindOfFile(r)
-	words := e.describeRevision(c, r, resp.GetRevision())
+	remindOfFile(inv, r)
+	words := e.DescribeRevision(c, r, resp.GetRevision())
 	if twin := resp.GetOtherFamily(); twin != nil && c.Flags().Changed("hardware") {
 		words += "\nreservation " + reservationName(twin) + " updated"
 		if r.GetNumber() != 0 {
-			t.remindOfFile(twin)
+			remindOfFile(inv, twin)
 		}
 	}
-	return t.report(resp, "reservation %s updated%s%s", reservationName(r), words, freed)
+	return inv.Report(resp, "reservation %s updated%s%s", reservationName(r), words, freed)
 }
 
 // reservationDelete returns the command that deletes a reservation.
-func (t *tool) reservationDelete() *cobra.Command {
+func reservationDelete(inv *invocation.Invocation) *cobra.Command {
 	var subnet string
-	var e edit
+	var e configchange.Flags
 	c := &cobra.Command{
 		Use:   "delete KEY",
 		Short: "Delete a reservation",
@@ -441,52 +416,53 @@ only if the address is in a pool that the client may use.
 
 ` + keyHelp,
 		Example: "  dhcpctl reservation delete 10.67.0.100\n  dhcpctl reservation delete 02:67:00:00:00:01 --yes",
-		Args:    exactly("KEY"),
+		Args:    cli.Exactly("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.DeleteReservationRequest{
-				Key: args[0], Subnet: subnet, Comment: e.comment, ValidateOnly: true,
+				Key: args[0], Subnet: subnet, Comment: e.Comment, ValidateOnly: true,
 			}
-			if t.dryRun { // Otherwise the deletion checks the revision, because a dry run cannot write a new one.
-				req.ExpectedRevision = e.revision(c)
+			if inv.DryRun { // Otherwise the deletion checks the revision, because a dry run cannot write a new one.
+				req.ExpectedRevision = e.Expected(c)
 			}
-			resp, err := call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+			resp, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
 				adminv1.ReservationServiceClient.DeleteReservation, req)
 			if err != nil {
 				return err
 			}
-			if t.warn(resp.GetWarnings()); resp.GetReservation().GetRarp() {
-				t.warn([]string{rarpWarning})
+			if warn(inv, resp.GetWarnings()); resp.GetReservation().GetRarp() {
+				warn(inv, []string{rarpWarning})
 			}
-			if err := t.confirm(c, "Delete the reservation %s?", reservationName(resp.GetReservation())); err != nil {
+			if err := inv.Confirm(c, "Delete the reservation %s?",
+				reservationName(resp.GetReservation())); err != nil {
 				return err
 			}
-			if !t.dryRun {
-				req.ExpectedRevision = e.revision(c)
-				if t.interactive && !t.yes && req.ExpectedRevision == nil && resp.GetReservation().GetNumber() == 0 {
+			if !inv.DryRun {
+				req.ExpectedRevision = e.Expected(c)
+				if inv.Interactive && !inv.Yes && req.ExpectedRevision == nil && resp.GetReservation().GetNumber() == 0 {
 					req.ExpectedRevision = &resp.Revision // By now, the key may refer to another reservation.
 				}
 				req.ValidateOnly = false
-				resp, err = call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+				resp, err = invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
 					adminv1.ReservationServiceClient.DeleteReservation, req)
 				if err != nil {
 					return err
 				}
 			}
-			t.remindOfFile(resp.GetReservation())
-			return t.report(resp, "reservation %s deleted%s", reservationName(resp.GetReservation()),
-				e.describeRevision(c, resp.GetReservation(), resp.GetRevision()))
+			remindOfFile(inv, resp.GetReservation())
+			return inv.Report(resp, "reservation %s deleted%s", reservationName(resp.GetReservation()),
+				e.DescribeRevision(c, resp.GetReservation(), resp.GetRevision()))
 		},
 	}
 	c.Flags().StringVar(&subnet, "subnet", "",
 		"subnet of the reservation; required if KEY matches in several subnets")
-	e.flags(c.Flags())
-	return t.asks(c)
+	e.AddTo(c.Flags())
+	return inv.Asks(c)
 }
 
 // remindOfFile prints a note if the next config apply could undo a change of r.
-func (t *tool) remindOfFile(r *adminv1.Reservation) {
-	if r.GetNumber() == 0 && !t.dryRun {
-		fmt.Fprintln(t.err, "note: this change is made in the configuration file; if you keep a copy of "+
+func remindOfFile(inv *invocation.Invocation, r *adminv1.Reservation) {
+	if r.GetNumber() == 0 && !inv.DryRun {
+		fmt.Fprintln(inv.Err, "note: this change is made in the configuration file; if you keep a copy of "+
 			"that file, change the copy too")
 	}
 }

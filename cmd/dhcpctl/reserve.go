@@ -10,6 +10,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/reservationapi"
 	"port67/storage/lease"
@@ -23,8 +26,8 @@ const (
 )
 
 // leaseReserve returns the command that creates a reservation from a lease.
-func (t *tool) leaseReserve() *cobra.Command {
-	var e edit
+func leaseReserve(inv *invocation.Invocation) *cobra.Command {
+	var e configchange.Flags
 	var hostname, by string
 	var place bool
 	c := &cobra.Command{
@@ -42,9 +45,9 @@ address for any device at the same switch port, as reported by the relay agent.
 The reservation is stored in the same way as with dhcpctl reservation add.`,
 		Example: "  dhcpctl lease reserve 10.67.1.5 --dry-run\n" +
 			"  dhcpctl lease reserve 10.67.1.5 --hostname printer",
-		Args: exactly("ADDRESS"),
+		Args: cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := t.getLease(c, args[0])
+			l, err := getLease(inv, c, args[0])
 			if status.Code(err) == codes.NotFound {
 				return fmt.Errorf("lease %s: no client has had this address: use dhcpctl reservation add --address %s "+
 					"--hardware …", args[0], args[0])
@@ -56,7 +59,7 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 			if err == nil && place {
 				err = atPlace(r, l)
 			} else if err == nil {
-				err = t.identify(r, l, by)
+				err = identify(inv, r, l, by)
 			}
 			if err != nil {
 				return err
@@ -64,7 +67,7 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 			if c.Flags().Changed("hostname") {
 				r.Hostname = hostname
 			}
-			return t.addReservation(c, &e, oldDevice{}, r)
+			return addReservation(inv, c, &e, oldDevice{}, r)
 		},
 	}
 	c.Flags().StringVar(&hostname, "hostname", "",
@@ -73,8 +76,8 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 	c.Flags().BoolVar(&place, "place", false,
 		"reserve the address for the switch port (circuit ID and remote ID), not for the client")
 	c.MarkFlagsMutuallyExclusive("by", "place")
-	e.flags(c.Flags())
-	return t.changes(c)
+	e.AddTo(c.Flags())
+	return inv.Changes(c)
 }
 
 // atPlace makes r a reservation for the switch port at which the client of l is connected.
@@ -122,7 +125,7 @@ const ethernetWords = len("02:67:00:00:00:01")
 
 // identify adds the identifiers of l's client to r, as selected with --by. A client without an Ethernet
 // address is identified by its client identifier.
-func (t *tool) identify(r *adminv1.Reservation, l *adminv1.Lease, by string) error {
+func identify(inv *invocation.Invocation, r *adminv1.Reservation, l *adminv1.Lease, by string) error {
 	id, identified := strings.CutPrefix(l.GetClient(), "id:")
 	if l.Iaid != nil { // An IPv6 reservation applies to a machine, regardless of its IAs.
 		id, identified = reservationapi.DUIDMark+l.GetDuid(), true
@@ -148,8 +151,9 @@ func (t *tool) identify(r *adminv1.Reservation, l *adminv1.Lease, by string) err
 		r.ClientId = []string{id}
 	}
 	if by == byHardware && identified && locallyAdministered(hardware) {
-		fmt.Fprintf(t.err, "%s is a random hardware address, which may change; with --by both the client is also "+
-			"identified by its client identifier\n", hardware)
+		fmt.Fprintf(inv.Err,
+			"%s is a random hardware address, which may change; with --by both the client is also "+
+				"identified by its client identifier\n", hardware)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/cmd/dhcpctl/invocation"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -27,8 +28,8 @@ func TestReserve_WhatTheClientIsKnownBy(t *testing.T) {
 	} {
 		var said strings.Builder
 		var r adminv1.Reservation
-		tool := tool{terminal: terminal{err: &said}}
-		err := tool.identify(&r, &adminv1.Lease{Client: tt.client, HardwareAddress: tt.hardware}, tt.by)
+		inv := invocation.New(invocation.Terminal{Err: &said}, version())
+		err := identify(inv, &r, &adminv1.Lease{Client: tt.client, HardwareAddress: tt.hardware}, tt.by)
 		if err != nil {
 			said.WriteString(err.Error())
 		}

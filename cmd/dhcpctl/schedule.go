@@ -11,6 +11,9 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/internal/cli"
 )
 
 // The names of the systemd units for scheduled backups.
@@ -22,7 +25,7 @@ const (
 )
 
 // backupSchedule returns the command that writes systemd units for regular backups.
-func (t *tool) backupSchedule() *cobra.Command {
+func backupSchedule(inv *invocation.Invocation) *cobra.Command {
 	var s encryptionFlags
 	var dir, at, units string
 	var keep int
@@ -37,19 +40,19 @@ machines. If the machine was off, the missed backup is created after the next bo
 With --recipient, a second timer creates an incremental backup every minute.`,
 		Example: `  dhcpctl backup schedule --recipient age1… --keep 14
   dhcpctl backup schedule --recipient age1… --at hourly --keep 48 --dry-run`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if _, err := s.request(c); err != nil {
 				return err
 			}
 			if keep < 1 {
-				return usagef(c, "--keep %d: must be at least 1", keep)
+				return cli.Usagef(c, "--keep %d: must be at least 1", keep)
 			}
-			files, err := t.backupUnits(&s, dir, at, keep)
+			files, err := backupUnits(inv, &s, dir, at, keep)
 			if err != nil {
 				return err
 			}
-			if !t.dryRun {
+			if !inv.DryRun {
 				err = errors.Join(os.MkdirAll(dir, 0o700), os.MkdirAll(units, 0o755))
 			}
 			timers := ""
@@ -60,18 +63,19 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 				switch path := filepath.Join(units, u[0]); {
 				case err != nil:
 					return err
-				case t.dryRun:
-					fmt.Fprintf(t.out, "# %s\n%s\n", path, u[1])
+				case inv.DryRun:
+					fmt.Fprintf(inv.Out, "# %s\n%s\n", path, u[1])
 				default:
 					err = os.WriteFile(path, []byte(u[1]), 0o644)
 				}
 			}
-			if err != nil || t.dryRun {
+			if err != nil || inv.DryRun {
 				return err
 			}
-			fmt.Fprintf(t.out, "Next:\n  systemctl daemon-reload\n  systemctl start %s    # create the first backup "+
-				"now\n"+
-				"  systemctl enable --now%s\n", backupService, timers)
+			fmt.Fprintf(inv.Out,
+				"Next:\n  systemctl daemon-reload\n  systemctl start %s    # create the first backup "+
+					"now\n"+
+					"  systemctl enable --now%s\n", backupService, timers)
 			return nil
 		},
 	}
@@ -81,18 +85,19 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 	c.Flags().StringVar(&at, "at", "daily",
 		"when to create a full backup, in the format of OnCalendar= in systemd.timer(5)")
 	c.Flags().StringVar(&units, "units", "/etc/systemd/system", "directory for the systemd units")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
 // backupUnits returns the names and contents of the units for full backups. If there are recipients, it adds
 // the units for incremental backups.
-func (t *tool) backupUnits(s *encryptionFlags, dir, at string, keep int) ([][2]string, error) {
+func backupUnits(inv *invocation.Invocation, s *encryptionFlags, dir, at string, keep int,
+) ([][2]string, error) {
 	// The unit needs User= to find saved contexts.
 	const service = "[Unit]\nDescription=%s of the Port67 cluster\nAfter=port67.service\n\n" +
 		"[Service]\nType=oneshot\nUser=root\nExecStart=%s\n"
 	const timer = "[Unit]\nDescription=%s of the Port67 cluster\n\n[Timer]\nOnCalendar=%s\n\n" +
 		"[Install]\nWantedBy=timers.target\n"
-	whole, err := t.scheduled(s, "--directory", dir, "--keep", strconv.Itoa(keep))
+	whole, err := scheduledCommandLine(inv, s, "--directory", dir, "--keep", strconv.Itoa(keep))
 	files := [][2]string{
 		{backupService, fmt.Sprintf(service, "Backup", whole)},
 		{backupTimer, fmt.Sprintf(timer, "Backups", at+"\nRandomizedDelaySec=10m\nPersistent=true")},
@@ -100,36 +105,37 @@ func (t *tool) backupUnits(s *encryptionFlags, dir, at string, keep int) ([][2]s
 	if err != nil || len(s.recipients) == 0 {
 		return files, err
 	}
-	changes, err := t.scheduled(&encryptionFlags{recipients: s.recipients}, "--directory", dir, "--incremental")
+	changes, err := scheduledCommandLine(inv, &encryptionFlags{recipients: s.recipients}, "--directory", dir,
+		"--incremental")
 	return append(files,
 		[2]string{changesService, fmt.Sprintf(service, "Changes since the last backup", changes)},
 		[2]string{changesTimer, fmt.Sprintf(timer, "Changes between backups", "minutely\nAccuracySec=1s")}), err
 }
 
-// scheduled returns the backup command line, quoted for a systemd unit.
-func (t *tool) scheduled(s *encryptionFlags, flags ...string) (string, error) {
+// scheduledCommandLine returns the backup command line, quoted for a systemd unit.
+func scheduledCommandLine(inv *invocation.Invocation, s *encryptionFlags, flags ...string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err
 	}
 	args := []string{self}
-	context := t.context
-	if context == "" && len(t.link.servers) == 0 && t.link.socket == socketDefault {
-		context = t.getenv("PORT67_CONTEXT") // The unit does not inherit this environment.
+	context := inv.ContextName
+	if context == "" && len(inv.Link.Servers) == 0 && inv.Link.Socket == invocation.SocketDefault {
+		context = inv.Getenv("PORT67_CONTEXT") // The unit does not inherit this environment.
 	}
 	if context != "" {
 		args = append(args, "--context", context)
-	} else if len(t.link.servers) > 0 {
+	} else if len(inv.Link.Servers) > 0 {
 		for _, f := range [][2]string{
-			{"--server", strings.Join(t.link.servers, ",")}, {"--ca", t.link.ca}, {"--cert", t.link.cert},
-			{"--key", t.link.key}, {"--token-file", t.link.token},
+			{"--server", strings.Join(inv.Link.Servers, ",")}, {"--ca", inv.Link.CA}, {"--cert", inv.Link.Cert},
+			{"--key", inv.Link.Key}, {"--token-file", inv.Link.Token},
 		} {
 			if f[1] != "" {
 				args = append(args, f[:]...)
 			}
 		}
-	} else if t.link.socket != socketDefault {
-		args = append(args, "--socket", t.link.socket)
+	} else if inv.Link.Socket != invocation.SocketDefault {
+		args = append(args, "--socket", inv.Link.Socket)
 	}
 	args = append(append(args, "backup", "create"), flags...)
 	for _, r := range s.recipients {

@@ -24,6 +24,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"port67/cluster/logcodec"
+	"port67/cmd/dhcpctl/invocation"
 	"port67/internal/feature"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -267,8 +268,8 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) < 1 {
 		ts.Fatalf("usage: exits N [answer=TEXT] ARGUMENT…")
 	}
-	code := run(resolve(ts, args[1:]), terminal{
-		in: strings.NewReader(in), out: &out, err: &errs, getenv: ts.Getenv, interactive: in != "",
+	code := run(resolve(ts, args[1:]), invocation.Terminal{
+		In: strings.NewReader(in), Out: &out, Err: &errs, Getenv: ts.Getenv, Interactive: in != "",
 	})
 	ts.Check(os.WriteFile(ts.MkAbs("out"), out.Bytes(), 0o600))
 	ts.Check(os.WriteFile(ts.MkAbs("err"), errs.Bytes(), 0o600))
@@ -308,10 +309,14 @@ func resolve(ts *testscript.TestScript, args []string) []string {
 // updating reports whether golden files should be rewritten.
 func updating() bool { return flag.Lookup("update").Value.String() == "true" }
 
+// commandTree returns all commands, with an empty environment.
+func commandTree() *cobra.Command {
+	return rootCommand(invocation.New(invocation.Terminal{Getenv: func(string) string { return "" }}, version()))
+}
+
 // Every command has a long help text and an example, and every flag has a description.
 func TestHelp_Complete(t *testing.T) {
-	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	doctest.Every(tool.root(), func(c *cobra.Command) {
+	doctest.Every(commandTree(), func(c *cobra.Command) {
 		if c.Short == "" || c.Long == "" {
 			t.Errorf("%s: no help text", c.CommandPath())
 		}
@@ -331,18 +336,6 @@ func TestHelp_Complete(t *testing.T) {
 	})
 }
 
-func TestShortSpan(t *testing.T) {
-	for d, want := range map[time.Duration]string{
-		time.Hour: "1h", 90 * time.Minute: "1h30m", time.Minute: "1m", 61 * time.Second: "1m1s",
-		5 * time.Second: "5s",
-		0:               "0s", 10 * time.Hour: "10h", 20 * time.Minute: "20m", time.Hour + time.Second: "1h0m1s",
-	} {
-		if got := shortSpan(d); got != want {
-			t.Errorf("shortSpan(%v) = %q, want %q", d, got, want)
-		}
-	}
-}
-
 // Every command that changes something has --dry-run, and every command that asks for confirmation has --yes.
 func TestFlags_OfWhatChanges(t *testing.T) {
 	shows := []string{"list", "show", "history", "watch", "status", "validate", "diff", "version", "completion",
@@ -356,8 +349,7 @@ func TestFlags_OfWhatChanges(t *testing.T) {
 		"dhcpctl cluster forget-old", "dhcpctl subnet add", "dhcpctl subnet delete", "dhcpctl reservation add", "dhcpctl reservation update",
 		"dhcpctl block add", "dhcpctl block delete",
 	}
-	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	doctest.Every(tool.root(), func(c *cobra.Command) {
+	doctest.Every(commandTree(), func(c *cobra.Command) {
 		if c.HasSubCommands() {
 			return
 		}

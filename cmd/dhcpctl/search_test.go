@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin/admintest"
 	"port67/storage"
 )
@@ -115,7 +116,7 @@ func TestSubnetName_EveryCommand(t *testing.T) {
 		"user add":           "bob --no-password --dry-run -o json --subnet",
 		"user update":        "ada --dry-run -o json --subnet",
 	}
-	paths := subnetCommands((&tool{terminal: terminal{getenv: func(string) string { return "" }}}).root())
+	paths := subnetCommands(commandTree())
 	if len(paths) != len(arguments) {
 		t.Errorf("these commands accept a subnet: %q; want those of this test", paths)
 	}
@@ -130,7 +131,7 @@ func TestSubnetName_EveryCommand(t *testing.T) {
 				t.Errorf("%s: got %q with the name, want %q", path, got, want)
 			}
 		}
-		code := exitRefused
+		code := invocation.ExitRefused
 		if path == "check pools" {
 			code = 3 // UNKNOWN
 		}

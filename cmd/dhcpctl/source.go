@@ -6,17 +6,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // sourceNoun returns the commands for reservation sources.
-func (t *tool) sourceNoun() *cobra.Command {
-	return noun("source", "Show and control the inventories that own reservations",
+func sourceNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("source", "Show and control the inventories that own reservations",
 		`Show and control the inventories whose tables the reservations follow
 (reservation-sources in the configuration). See docs/operations/inventory.md.`,
-		t.sourceList(), t.ofSource(t.sourceShow()),
-		t.ofSource(t.sourceSync(&cobra.Command{
+		sourceList(inv), ofSource(inv, sourceShow(inv)),
+		ofSource(inv, sourceSync(inv, &cobra.Command{
 			Use: "sync NAME", Short: "Read the table of a source now",
 			Long: `Read the URL of a source from the node that dhcpctl is connected to, and apply the table.
 --dry-run shows what each row would change, also while the source is paused.
@@ -25,100 +28,104 @@ A row that equals a manual reservation adopts it, and a row that collides with a
 reservation is refused. If a refused row has neither a valid address nor a valid
 identifier, nothing is removed. The exit code is 1 if changes wait for a person, or if
 the applied table leaves the source in trouble, as when all or many rows are refused.`,
-			Example: "  dhcpctl source sync netbox --dry-run", Args: exactly("NAME"),
+			Example: "  dhcpctl source sync netbox --dry-run", Args: cli.Exactly("NAME"),
 		})),
-		t.ofSource(t.sourceSync(&cobra.Command{
+		ofSource(inv, sourceSync(inv, &cobra.Command{
 			Use: "accept NAME DIGEST", Short: "Apply a table that exceeds max-removals",
 			Long: `Read the URL of a source, and apply the table if it has exactly the removals and moves that
 were shown with the digest.`,
-			Example: "  dhcpctl source accept netbox 5f0c2a9d41be", Args: exactly("NAME", "DIGEST"),
+			Example: "  dhcpctl source accept netbox 5f0c2a9d41be", Args: cli.Exactly("NAME", "DIGEST"),
 		})),
-		t.ofSource(t.sourcePause(false, &cobra.Command{
+		ofSource(inv, sourcePause(inv, false, &cobra.Command{
 			Use: "pause NAME", Short: "Stop following a source, and allow manual changes",
 			Long: `Stop applying the tables of a source, and allow manual changes of its reservations. After
 24 hours, an alarm reminds you of the pause.`,
 			Example: "  dhcpctl source pause netbox",
 		})),
-		t.ofSource(t.sourcePause(true, &cobra.Command{
+		ofSource(inv, sourcePause(inv, true, &cobra.Command{
 			Use: "resume NAME", Short: "Follow a paused source again",
 			Long: `End the pause of a source. The next table replaces the manual changes of its reservations.
 This also lets the nodes read the source again after a table that a node did not finish.`,
 			Example: "  dhcpctl source resume netbox",
 		})),
-		noun("key", "Set and delete the credentials for a source",
+		cli.Noun("key", "Set and delete the credentials for a source",
 			`Set and delete the credentials for the URL of a source. They are stored on all nodes, and
 encrypted in backups. They apply only while the URL keeps its scheme, host and port.`,
-			t.ofSource(t.sourceKeySet()), t.ofSource(t.sourceKeyDelete())))
+			ofSource(inv, sourceKeySet(inv)), ofSource(inv, sourceKeyDelete(inv))))
 }
 
 // ofSource makes c complete the names of sources.
-func (t *tool) ofSource(c *cobra.Command) *cobra.Command {
-	c.ValidArgsFunction = t.completeWith(func(c *cobra.Command, _ string) ([]string, error) {
-		resp, err := call(t, c, completionTimeout, adminv1.NewSourceServiceClient,
-			adminv1.SourceServiceClient.ListSources, &adminv1.ListSourcesRequest{Stale: true})
-		return humanize.Each(resp.GetSources(), (*adminv1.Source).GetName), err
-	})
+func ofSource(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
+	c.ValidArgsFunction = completeWith(inv, sourceNames)
 	return c
 }
 
-// listSources returns all sources, and the waiting devices of the source with that name.
-func (t *tool) listSources(c *cobra.Command, name string) (*adminv1.ListSourcesResponse, error) {
-	return call(t, c, waitDefault, adminv1.NewSourceServiceClient, adminv1.SourceServiceClient.ListSources,
-		&adminv1.ListSourcesRequest{Stale: t.stale, Name: name})
+// sourceNames lists the names of the sources.
+func sourceNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
+	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewSourceServiceClient,
+		adminv1.SourceServiceClient.ListSources, &adminv1.ListSourcesRequest{Stale: true})
+	return humanize.Each(resp.GetSources(), (*adminv1.Source).GetName), err
 }
 
-func (t *tool) sourceList() *cobra.Command {
-	return t.reads(&cobra.Command{
+// listSources returns all sources, and the waiting devices of the source with that name.
+func listSources(inv *invocation.Invocation, c *cobra.Command, name string,
+) (*adminv1.ListSourcesResponse, error) {
+	return invocation.Call(inv, c, adminv1.NewSourceServiceClient, adminv1.SourceServiceClient.ListSources,
+		&adminv1.ListSourcesRequest{Stale: inv.Stale, Name: name})
+}
+
+func sourceList(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use: "list", Short: "List sources",
 		Long: `List the sources with the outcome of their last tables. UPDATED is the time of the last
 table that made a difference or, for a job with the key every, of the last delivery.`,
-		Example: "  dhcpctl source list", Args: exactly(),
+		Example: "  dhcpctl source list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := t.listSources(c, "")
+			resp, err := listSources(inv, c, "")
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error {
-				table := columns{names: []string{
+			return inv.Show(resp, func(wide bool) error {
+				table := output.Table{Columns: []string{
 					"NAME", "+URL", "+TOKEN", "UPDATED", "RESERVATIONS", "REFUSED", "TROUBLE",
 				}}
 				for _, s := range resp.GetSources() {
-					table.add(s.GetName(), orNone(s.GetUrl()), yesNo(s.GetAuthorized()), clock(s.GetUpdateTime()),
-						s.GetReservations(), s.GetRefused(), orNone(s.GetTrouble()))
+					table.Add(s.GetName(), output.OrNone(s.GetUrl()), yesNo(s.GetAuthorized()),
+						output.Clock(s.GetUpdateTime()), s.GetReservations(), s.GetRefused(), output.OrNone(s.GetTrouble()))
 				}
-				return t.list(&table, wide, "no sources: the configuration has no reservation-sources")
+				return inv.List(&table, wide, "no sources: the configuration has no reservation-sources")
 			})
 		},
 	})
 }
 
-func (t *tool) sourceShow() *cobra.Command {
-	return t.reads(&cobra.Command{
+func sourceShow(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use: "show NAME", Short: "Show the problems of a source",
 		Long: `Show which column of the last table became what, and why the reservations do not follow a
 source. It lists up to 20 of each: refused rows, machines whose boot scripts are withheld,
 and machines whose reserved address is still booked for another client.`,
-		Example: "  dhcpctl source show netbox", Args: exactly("NAME"),
+		Example: "  dhcpctl source show netbox", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := t.listSources(c, args[0])
+			resp, err := listSources(inv, c, args[0])
 			if err != nil {
 				return err
 			}
 			i := slices.IndexFunc(resp.GetSources(), func(s *adminv1.Source) bool { return s.GetName() == args[0] })
 			if i < 0 {
-				fmt.Fprintf(t.err, "source %s: not listed under reservation-sources in the configuration\n", args[0])
-				return &doneError{exitRefused}
+				fmt.Fprintf(inv.Err, "source %s: not listed under reservation-sources in the configuration\n", args[0])
+				return invocation.Exit(invocation.ExitRefused)
 			}
 			s := resp.GetSources()[i]
-			return t.show(s, func(bool) error {
+			return inv.Show(s, func(bool) error {
 				lines := slices.Concat(s.GetRemarks(), s.GetProblems(), s.GetWaitingDevices())
 				if s.GetTrouble() != "" {
 					lines = append(lines, s.GetTrouble(), "remedy: "+s.GetRemedy())
 				}
-				_, err := fmt.Fprintf(t.out, "%s, %s refused, updated %s\n", count(uint64(s.GetReservations()),
-					"reservation"), count(uint64(s.GetRefused()), "row"), clock(s.GetUpdateTime()))
+				_, err := fmt.Fprintf(inv.Out, "%s, %s refused, updated %s\n", output.Count(uint64(s.GetReservations()),
+					"reservation"), output.Count(uint64(s.GetRefused()), "row"), output.Clock(s.GetUpdateTime()))
 				for _, line := range lines {
-					fmt.Fprintln(t.out, line)
+					fmt.Fprintln(inv.Out, line)
 				}
 				return err
 			})
@@ -127,81 +134,83 @@ and machines whose reserved address is still booked for another client.`,
 }
 
 // sourceSync completes a command that reads a source. A second argument is a digest to accept.
-func (t *tool) sourceSync(c *cobra.Command) *cobra.Command {
+func sourceSync(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
 	var all bool
 	c.RunE = func(c *cobra.Command, args []string) error {
-		req := &adminv1.SyncSourceRequest{Name: args[0], ValidateOnly: t.dryRun}
+		req := &adminv1.SyncSourceRequest{Name: args[0], ValidateOnly: inv.DryRun}
 		if len(args) > 1 {
 			req.Accept = args[1]
 		}
-		resp, err := call(t, c, waitEdit, adminv1.NewSourceServiceClient,
+		resp, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSourceServiceClient,
 			adminv1.SourceServiceClient.SyncSource, req)
 		if err != nil {
 			return err
 		}
-		err = t.showSourceRows(resp.GetResult(), all, !t.dryRun, "dhcpctl source accept "+args[0])
-		if err != nil || t.dryRun {
+		err = showSourceRows(inv, resp.GetResult(), all, !inv.DryRun, "dhcpctl source accept "+args[0])
+		if err != nil || inv.DryRun {
 			return err
 		}
-		return t.checkSource(c, args[0])
+		return checkSource(inv, c, args[0])
 	}
 	c.Flags().BoolVar(&all, "all", false, "list all changes, not only the first of each kind")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
 // showSourceRows prints the result of a source's table. accept is the command that a digest completes.
-func (t *tool) showSourceRows(resp *adminv1.ImportReservationsResponse, all, applied bool, accept string,
+func showSourceRows(inv *invocation.Invocation, resp *adminv1.ImportReservationsResponse, all, applied bool,
+	accept string,
 ) error {
-	err := t.show(resp, func(bool) error {
-		if err := rowDetails(t.out, resp, all, applied); err != nil {
+	err := inv.Show(resp, func(bool) error {
+		if err := rowDetails(inv.Out, resp, all, applied); err != nil {
 			return err
 		}
 		format := "%s to add, %d to change, %d to remove, %d unchanged, %d refused\n"
 		if applied {
 			format = "%s added, %d changed, %d removed, %d unchanged, %d refused\n"
 		}
-		_, err := fmt.Fprintf(t.out, format, count(uint64(resp.GetAdded()), "reservation"), resp.GetChanged(),
-			resp.GetRemoved(), resp.GetUnchanged(), resp.GetRefused())
+		_, err := fmt.Fprintf(inv.Out, format, output.Count(uint64(resp.GetAdded()), "reservation"),
+			resp.GetChanged(), resp.GetRemoved(), resp.GetUnchanged(), resp.GetRefused())
 		return err
 	})
 	if err != nil || resp.GetWaiting() == 0 {
 		return err
 	}
-	fmt.Fprintf(t.err, "%s must be accepted, because the table removes or moves too many reservations: if the "+
-		"table is right, run %s %s\n", count(uint64(resp.GetWaiting()), "change"), accept, resp.GetDigest())
-	return &doneError{exitRefused}
+	fmt.Fprintf(inv.Err,
+		"%s must be accepted, because the table removes or moves too many reservations: if the "+
+			"table is right, run %s %s\n", output.Count(uint64(resp.GetWaiting()), "change"), accept, resp.GetDigest())
+	return invocation.Exit(invocation.ExitRefused)
 }
 
 // checkSource fails if a source is in trouble after its table was applied, so that a job notices.
-func (t *tool) checkSource(c *cobra.Command, name string) error {
-	resp, err := t.listSources(c, "")
+func checkSource(inv *invocation.Invocation, c *cobra.Command, name string) error {
+	resp, err := listSources(inv, c, "")
 	if err != nil {
 		return fmt.Errorf("the table was applied, but the status of source %s is unknown: %w", name, err)
 	}
 	for _, s := range resp.GetSources() {
 		if s.GetName() == name && s.GetTrouble() != "" {
-			fmt.Fprintf(t.err, "source %s: %s\n", name, s.GetTrouble())
-			return &doneError{exitRefused}
+			fmt.Fprintf(inv.Err, "source %s: %s\n", name, s.GetTrouble())
+			return invocation.Exit(invocation.ExitRefused)
 		}
 	}
 	return nil
 }
 
 // sourcePause completes the command that pauses or resumes a source.
-func (t *tool) sourcePause(resume bool, c *cobra.Command) *cobra.Command {
-	c.Args, c.RunE = exactly("NAME"), func(c *cobra.Command, args []string) error {
-		resp, err := call(t, c, waitDefault, adminv1.NewSourceServiceClient,
+func sourcePause(inv *invocation.Invocation, resume bool, c *cobra.Command) *cobra.Command {
+	c.Args, c.RunE = cli.Exactly("NAME"), func(c *cobra.Command, args []string) error {
+		resp, err := invocation.Call(inv, c, adminv1.NewSourceServiceClient,
 			adminv1.SourceServiceClient.PauseSource,
-			&adminv1.PauseSourceRequest{Name: args[0], Resume: resume, ValidateOnly: t.dryRun})
+			&adminv1.PauseSourceRequest{Name: args[0], Resume: resume, ValidateOnly: inv.DryRun})
 		if err != nil {
 			return err
 		}
-		return t.report(resp, "source %s %sd", args[0], c.Name())
+		return inv.Report(resp, "source %s %sd", args[0], c.Name())
 	}
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
-func (t *tool) sourceKeySet() *cobra.Command {
+func sourceKeySet(inv *invocation.Invocation) *cobra.Command {
 	var authorization, authority string
 	c := &cobra.Command{
 		Use: "set NAME", Short: "Set the token for a source, or the authority of its certificate",
@@ -210,47 +219,48 @@ A single word is a token of NetBox, which is sent after Bearer if it begins with
 and otherwise after Token. Anything else, such as "Bearer …" or "Basic …", is sent
 unchanged as the Authorization header.`,
 		Example: "  dhcpctl source key set netbox < token.txt\n  dhcpctl source key set netbox --authority ca.crt",
-		Args:    exactly("NAME"),
+		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			req, pem := &adminv1.PutSourceKeyRequest{Name: args[0]}, ""
 			if authorization+authority == "" {
 				authorization = "-"
 			}
 			if authorization != "" {
-				req.Authorization, err = t.readSecretFile(authorization)
+				req.Authorization, err = readSecretFile(inv, authorization)
 			}
 			if authority != "" && err == nil {
-				pem, err = t.readSecretFile(authority)
+				pem, err = readSecretFile(inv, authority)
 			}
 			if req.Authority = []byte(pem); err != nil {
 				return err
 			}
-			return t.putSourceKey(c, req, "set")
+			return putSourceKey(inv, c, req, "set")
 		},
 	}
 	c.Flags().StringVar(&authorization, "authorization", "", "file with the token")
 	c.Flags().StringVar(&authority, "authority", "", "file with the CA certificates that verify the "+
 		"server's certificate")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
-func (t *tool) sourceKeyDelete() *cobra.Command {
-	return t.changes(&cobra.Command{
+func sourceKeyDelete(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
 		Use: "delete NAME", Short: "Delete the credentials for a source",
 		Long:    "Delete the token and the authority of a source. The URL is then read without a token.",
-		Example: "  dhcpctl source key delete netbox", Args: exactly("NAME"),
+		Example: "  dhcpctl source key delete netbox", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return t.putSourceKey(c, &adminv1.PutSourceKeyRequest{Name: args[0], Delete: true}, "deleted")
+			return putSourceKey(inv, c, &adminv1.PutSourceKeyRequest{Name: args[0], Delete: true}, "deleted")
 		},
 	})
 }
 
-func (t *tool) putSourceKey(c *cobra.Command, req *adminv1.PutSourceKeyRequest, done string) error {
-	req.ValidateOnly = t.dryRun
-	resp, err := call(t, c, waitDefault, adminv1.NewSourceServiceClient,
+func putSourceKey(inv *invocation.Invocation, c *cobra.Command, req *adminv1.PutSourceKeyRequest, done string,
+) error {
+	req.ValidateOnly = inv.DryRun
+	resp, err := invocation.Call(inv, c, adminv1.NewSourceServiceClient,
 		adminv1.SourceServiceClient.PutSourceKey, req)
 	if err != nil {
 		return err
 	}
-	return t.report(resp, "key of source %s %s", req.GetName(), done)
+	return inv.Report(resp, "key of source %s %s", req.GetName(), done)
 }

@@ -7,6 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
@@ -17,7 +20,7 @@ import (
 const problemsShownMax = 6
 
 // statusCommand returns the command that says whether anything is wrong.
-func (t *tool) statusCommand() *cobra.Command {
+func statusCommand(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show whether anything is wrong, and what to do first",
@@ -31,73 +34,74 @@ problems, each with its details and its remedy. It also shows what clients would
 after each failure and, if the verdict is OK, when a new client last got an address.
 
 The exit code is 0 whatever the verdict is; monitoring systems use dhcpctl check cluster.`,
-		Example: "  dhcpctl status\n  dhcpctl status -o json | jq -r .problems.severity", Args: exactly(),
+		Example: "  dhcpctl status\n  dhcpctl status -o json | jq -r .problems.severity", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			st, err := t.judgedStatus(c)
+			st, err := judgedStatus(inv, c)
 			if err != nil {
 				return err
 			}
-			return t.show(st, func(wide bool) error { return t.printStatus(c, st, wide) })
+			return inv.Show(st, func(wide bool) error { return printStatus(inv, c, st, wide) })
 		},
 	}
 }
 
 // judgedStatus fetches the status with the problems of the whole cluster.
-func (t *tool) judgedStatus(c *cobra.Command) (*adminv1.GetStatusResponse, error) {
-	return call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
+func judgedStatus(inv *invocation.Invocation, c *cobra.Command) (*adminv1.GetStatusResponse, error) {
+	return invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
 		&adminv1.GetStatusRequest{AllNodes: true})
 }
 
 // printStatus prints the first screen.
-func (t *tool) printStatus(c *cobra.Command, st *adminv1.GetStatusResponse, wide bool) error {
+func printStatus(inv *invocation.Invocation, c *cobra.Command, st *adminv1.GetStatusResponse, wide bool,
+) error {
 	list := st.GetProblems()
 	verdict := list.GetVerdict()
 	if wide {
 		verdict += confirmationOf(list)
 	}
-	fmt.Fprintf(t.out, "%v: %s\n\n", levelOf(list.GetSeverity()), verdict)
-	var p pairs
-	p.add("nodes", fmt.Sprintf("%d of %d running; leader: %s; answered by %s", runningNodes(st),
+	fmt.Fprintf(inv.Out, "%v: %s\n\n", levelOf(list.GetSeverity()), verdict)
+	var p output.Pairs
+	p.Add("nodes", fmt.Sprintf("%d of %d running; leader: %s; answered by %s", runningNodes(st),
 		len(st.GetNodes()), cmp.Or(st.GetLeaderName(), "none known"), nameOr(st.GetNodeName(), st.GetNodeId())))
-	p.add("survives", st.GetQuorumMargin())
+	p.Add("survives", st.GetQuorumMargin())
 	addAddressLoss(&p, st)
 	if wide {
 		addLosses(&p, st)
 	}
 	if d := st.GetDevices(); d != nil {
-		p.add("devices", t.describeDevices(c, d))
+		p.Add("devices", describeDevices(inv, c, d))
 	}
-	if err := p.print(t.out); err != nil {
+	if err := p.Print(inv.Out); err != nil {
 		return err
 	}
 	if all := list.GetAlarms(); len(all) > 0 {
-		fmt.Fprintln(t.out)
-		if err := t.printProblems(all, wide); err != nil {
+		fmt.Fprintln(inv.Out)
+		if err := printProblems(inv, all, wide); err != nil {
 			return err
 		}
 	}
 	if words := checks.WayBack(st); words != "" {
-		fmt.Fprintln(t.out, "\nThe quorum is lost: "+words)
+		fmt.Fprintln(inv.Out, "\nThe quorum is lost: "+words)
 	}
-	_, err := fmt.Fprintln(t.err, "\nEarlier problems: dhcpctl alarm history")
+	_, err := fmt.Fprintln(inv.Err, "\nEarlier problems: dhcpctl alarm history")
 	return err
 }
 
 // addAddressLoss adds the time at which the first client can lose its address, if the quorum is lost.
-func addAddressLoss(p *pairs, st *adminv1.GetStatusResponse) {
+func addAddressLoss(p *output.Pairs, st *adminv1.GetStatusResponse) {
 	words := st.GetAddressLoss()
 	if at := st.GetAddressLossTime(); at != nil {
-		words = "from about " + clock(at) + "; " + words
+		words = "from about " + output.Clock(at) + "; " + words
 	}
 	if words != "" {
-		p.add("clients", "first loss of an address: "+words)
+		p.Add("clients", "first loss of an address: "+words)
 	}
 }
 
 // describeDevices returns the numbers of dhcpctl device list. The status only counts leases, of which a
 // device may have several, so they appear only if the list is not available.
-func (t *tool) describeDevices(c *cobra.Command, d *adminv1.DeviceCounts) string {
-	list, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient, adminv1.DeviceServiceClient.ListDevices,
+func describeDevices(inv *invocation.Invocation, c *cobra.Command, d *adminv1.DeviceCounts) string {
+	list, err := invocation.Call(inv, c, adminv1.NewDeviceServiceClient, adminv1.DeviceServiceClient.ListDevices,
 		&adminv1.ListDevicesRequest{PageSize: 1})
 	if err != nil {
 		return fmt.Sprintf("%s leases; %s waiting for an address",
@@ -117,16 +121,16 @@ func confirmationOf(list *adminv1.ListAlarmsResponse) string {
 }
 
 // printProblems prints a line for each problem. The first problem also has its details and its remedy.
-func (t *tool) printProblems(all []*adminv1.Alarm, wide bool) error {
-	var p pairs
+func printProblems(inv *invocation.Invocation, all []*adminv1.Alarm, wide bool) error {
+	var p output.Pairs
 	for i, a := range all {
 		if i == problemsShownMax && !wide {
-			p.add("", fmt.Sprintf("and %d more: dhcpctl alarm list", len(all)-i))
+			p.Add("", fmt.Sprintf("and %d more: dhcpctl alarm list", len(all)-i))
 			break
 		}
 		var facts []string
 		if a.DeviceCount != nil {
-			facts = append(facts, count(uint64(a.GetDeviceCount()), "device"))
+			facts = append(facts, output.Count(uint64(a.GetDeviceCount()), "device"))
 		}
 		if a.GetAge() != nil {
 			facts = append(facts, "for "+alarmAge(a))
@@ -138,18 +142,18 @@ func (t *tool) printProblems(all []*adminv1.Alarm, wide bool) error {
 		if a.GetCause() != "" {
 			indent = "  "
 		}
-		p.add(severityWord(a), indent+line)
+		p.Add(severityWord(a), indent+line)
 		if i == 0 && a.GetMute() == nil || wide {
 			if a.GetDetails() != a.GetTitle() {
-				p.add("", indent+a.GetDetails())
+				p.Add("", indent+a.GetDetails())
 			}
-			p.add("", indent+"→ "+a.GetRemedy())
+			p.Add("", indent+"→ "+a.GetRemedy())
 			if a.GetPage() != "" {
-				p.add("", indent+"see docs/"+a.GetPage())
+				p.Add("", indent+"see docs/"+a.GetPage())
 			}
 		}
 	}
-	return p.print(t.out)
+	return p.Print(inv.Out)
 }
 
 func runningNodes(st *adminv1.GetStatusResponse) (n int) {

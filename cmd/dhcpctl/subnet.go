@@ -10,6 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
 	"port67/storage/config"
@@ -19,15 +23,15 @@ import (
 const subnetPage = 1000
 
 // subnetNoun returns the commands for subnets.
-func (t *tool) subnetNoun() *cobra.Command {
-	return noun("subnet", "Show subnets and their usage, and add or delete subnets",
+func subnetNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("subnet", "Show subnets and their usage, and add or delete subnets",
 		"Show subnets and their usage, and add or delete subnets.\nTo change a subnet, use dhcpctl config edit.",
-		t.subnetList(), t.subnetShow(), t.subnetAdd(), t.subnetDelete())
+		subnetList(inv), subnetShow(inv), subnetAdd(inv), subnetDelete(inv))
 }
 
 // subnetList returns the command that lists subnets.
-func (t *tool) subnetList() *cobra.Command {
-	return t.reads(&cobra.Command{
+func subnetList(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use:   "list",
 		Short: "List subnets with their usage",
 		Long: `List subnets with their usage. If clients get no address because the pools are full,
@@ -49,29 +53,30 @@ least 15 minutes and at most a week (OBSERVED). It does not take working hours i
 account.`,
 		Example: `  dhcpctl subnet list
   dhcpctl subnet list -o json | jq '.subnets[] | select(.usage.free < 10)'`,
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			all, err := t.allSubnets(c, t.stale)
+			all, err := allSubnets(inv, c, inv.Stale)
 			if err != nil {
 				return err
 			}
-			return t.show(all, func(wide bool) error { return t.subnetTable(all.GetSubnets(), wide) })
+			return inv.Show(all, func(wide bool) error { return subnetTable(inv, all.GetSubnets(), wide) })
 		},
 	})
 }
 
 // allSubnets fetches all pages of the subnet list.
-func (t *tool) allSubnets(c *cobra.Command, stale bool) (*adminv1.ListSubnetsResponse, error) {
-	return t.subnetPages(c, &adminv1.ListSubnetsRequest{Stale: stale})
+func allSubnets(inv *invocation.Invocation, c *cobra.Command, stale bool,
+) (*adminv1.ListSubnetsResponse, error) {
+	return subnetPages(inv, c, &adminv1.ListSubnetsRequest{Stale: stale})
 }
 
 // subnetPages returns the subnets of all pages of a request.
-func (t *tool) subnetPages(c *cobra.Command, req *adminv1.ListSubnetsRequest,
+func subnetPages(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListSubnetsRequest,
 ) (*adminv1.ListSubnetsResponse, error) {
 	all := &adminv1.ListSubnetsResponse{}
-	err := pages(func(token string) (string, error) {
+	err := invocation.Pages(func(token string) (string, error) {
 		req.PageSize, req.PageToken = subnetPage, token
-		page, err := call(t, c, waitDefault, adminv1.NewSubnetServiceClient,
+		page, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient,
 			adminv1.SubnetServiceClient.ListSubnets, req)
 		all.Subnets, all.Revision = append(all.Subnets, page.GetSubnets()...), page.GetRevision()
 		return page.GetNextPageToken(), err
@@ -83,45 +88,46 @@ func (t *tool) subnetPages(c *cobra.Command, req *adminv1.ListSubnetsRequest,
 }
 
 // subnetTable prints subnets as a table.
-func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
-	if len(subnets) == 0 && t.stale {
-		fmt.Fprintln(t.err, "no subnets in this node's copy, which may be out of date: see dhcpctl cluster status")
+func subnetTable(inv *invocation.Invocation, subnets []*adminv1.Subnet, wide bool) error {
+	if len(subnets) == 0 && inv.Stale {
+		fmt.Fprintln(inv.Err,
+			"no subnets in this node's copy, which may be out of date: see dhcpctl cluster status")
 		return nil
 	}
 	if len(subnets) == 0 {
-		fmt.Fprintln(t.err, "no subnets: add them with dhcpctl subnet add")
+		fmt.Fprintln(inv.Err, "no subnets: add them with dhcpctl subnet add")
 		return nil
 	}
 	name := "+NAME"
 	if named(subnets) {
 		name = "NAME"
 	}
-	table := columns{names: []string{
+	table := output.Table{Columns: []string{
 		"SUBNET", "SIZE", "USED", "FREE", "DECLINED", "RELEASED", "USE", "FORECAST", "+OBSERVED", "+BOUND",
 		"+RANDOM-MAC", "+RESERVATIONS", "+POOLS", "+SHARED-NETWORK", name,
 	}}
 	for _, s := range subnets {
 		u := s.GetUsage()
-		table.add(s.GetPrefix(), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
+		table.Add(s.GetPrefix(), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
 			u.GetReleased(), percent(u), forecast(s.GetForecast()), observed(s.GetForecast()), u.GetBound(),
-			u.GetRandomMac(), s.GetReservationCount(), len(s.GetPools()), orNone(s.GetSharedNetwork()),
-			orNone(s.GetName()))
+			u.GetRandomMac(), s.GetReservationCount(), len(s.GetPools()), output.OrNone(s.GetSharedNetwork()),
+			output.OrNone(s.GetName()))
 		for _, p := range s.GetPools() {
 			if p.GetLength() == 0 {
 				continue
 			}
 			u := p.GetUsage()
-			table.add("  "+describePool(p), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
-				u.GetReleased(), percent(u), forecast(p.GetForecast()), observed(p.GetForecast()), u.GetBound(), none,
-				none, none, orNone(s.GetSharedNetwork()), orNone(p.GetName()))
+			table.Add("  "+describePool(p), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
+				u.GetReleased(), percent(u), forecast(p.GetForecast()), observed(p.GetForecast()), u.GetBound(),
+				output.None, output.None, output.None, output.OrNone(s.GetSharedNetwork()), output.OrNone(p.GetName()))
 		}
 	}
-	if err := table.print(t.out, wide); err != nil {
+	if err := table.Print(inv.Out, wide); err != nil {
 		return err
 	}
 	for _, f := range checks.OfPools(slices.DeleteFunc(slices.Clone(subnets), isFullByDesign)) {
 		if f.Remedy != "" {
-			fmt.Fprintf(t.err, "%s\n  → %s\n", f.Text, f.Remedy)
+			fmt.Fprintf(inv.Err, "%s\n  → %s\n", f.Text, f.Remedy)
 		}
 	}
 	return nil
@@ -185,24 +191,24 @@ func forecast(f *adminv1.Forecast) string {
 	case adminv1.Trend_TREND_STEADY:
 		return "steady"
 	case adminv1.Trend_TREND_FILLING:
-		return "full in about " + roughSpan(f.GetFullIn().AsDuration())
+		return "full in about " + output.RoughSpan(f.GetFullIn().AsDuration())
 	}
-	return none
+	return output.None
 }
 
 // observed formats the period on which a forecast is based.
 func observed(f *adminv1.Forecast) string {
 	if f.GetObserved().AsDuration() == 0 {
-		return none
+		return output.None
 	}
-	return roughSpan(f.GetObserved().AsDuration())
+	return output.RoughSpan(f.GetObserved().AsDuration())
 }
 
 // percent formats the usage in percent. It rounds down, so 100% means full.
 func percent(u *adminv1.Usage) string {
 	share, ok := shareOf(u)
 	if !ok {
-		return none
+		return output.None
 	}
 	return fmt.Sprintf("%d%%", share)
 }
@@ -220,114 +226,114 @@ func shareOf(u *adminv1.Usage) (uint64, bool) {
 }
 
 // subnetShow returns the command that shows one subnet.
-func (t *tool) subnetShow() *cobra.Command {
-	return t.reads(&cobra.Command{
+func subnetShow(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use:   "show PREFIX",
 		Short: "Show a subnet with its pools and settings",
 		Long: `Show a subnet with its pools, and the settings that its clients get. -o wide also lists
 each setting by its key in the configuration file, with the level at which it is set.`,
 		Example: "  dhcpctl subnet show 10.67.0.0/16",
-		Args:    exactly("PREFIX"),
+		Args:    cli.Exactly("PREFIX"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewSubnetServiceClient,
-				adminv1.SubnetServiceClient.GetSubnet, &adminv1.GetSubnetRequest{Prefix: args[0], Stale: t.stale})
+			resp, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient,
+				adminv1.SubnetServiceClient.GetSubnet, &adminv1.GetSubnetRequest{Prefix: args[0], Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
-			return t.show(resp.GetSubnet(), func(wide bool) error {
-				if err := t.subnetPairs(resp.GetSubnet()); err != nil || !wide {
+			return inv.Show(resp.GetSubnet(), func(wide bool) error {
+				if err := subnetPairs(inv, resp.GetSubnet()); err != nil || !wide {
 					return err
 				}
-				return t.settingTable(resp.GetSubnet().GetSettings().GetValues())
+				return settingTable(inv, resp.GetSubnet().GetSettings().GetValues())
 			})
 		},
 	})
 }
 
 // settingTable prints the effective settings with their configuration keys, and where each is set.
-func (t *tool) settingTable(values []*adminv1.SettingValue) error {
-	table := columns{names: []string{"SETTING", "VALUE", "SET BY"}}
+func settingTable(inv *invocation.Invocation, values []*adminv1.SettingValue) error {
+	table := output.Table{Columns: []string{"SETTING", "VALUE", "SET BY"}}
 	for _, v := range values {
-		table.add(v.GetKey(), v.GetValue(), v.GetSource())
+		table.Add(v.GetKey(), v.GetValue(), v.GetSource())
 	}
-	fmt.Fprintln(t.out)
-	return table.print(t.out, true)
+	fmt.Fprintln(inv.Out)
+	return table.Print(inv.Out, true)
 }
 
 // subnetPairs prints a subnet in human-readable form.
-func (t *tool) subnetPairs(s *adminv1.Subnet) error {
+func subnetPairs(inv *invocation.Invocation, s *adminv1.Subnet) error {
 	u, set := s.GetUsage(), s.GetSettings()
-	var p pairs
-	p.add("subnet", s.GetPrefix())
-	p.add("name", s.GetName())
-	p.add("note", s.GetNote())
-	p.add("shared network", s.GetSharedNetwork())
-	p.add("relays", joinList(s.GetRelays()))
+	var p output.Pairs
+	p.Add("subnet", s.GetPrefix())
+	p.Add("name", s.GetName())
+	p.Add("note", s.GetNote())
+	p.Add("shared network", s.GetSharedNetwork())
+	p.Add("relays", output.Join(s.GetRelays()))
 	if a := s.GetServiceAddress(); a != "" {
-		p.add("service address", a+", at "+cmp.Or(s.GetServiceAddressNode(), "no node of the cluster"))
+		p.Add("service address", a+", at "+cmp.Or(s.GetServiceAddressNode(), "no node of the cluster"))
 	}
-	p.add("use", fmt.Sprintf("%d of %s (%s), %s free, %d bound, %d declined", u.GetUsed(), amount(u.GetSize()),
+	p.Add("use", fmt.Sprintf("%d of %s (%s), %s free, %d bound, %d declined", u.GetUsed(), amount(u.GetSize()),
 		percent(u), amount(u.GetFree()), u.GetBound(), u.GetDeclined()))
-	p.add("bound to random MACs", fmt.Sprint(u.GetRandomMac()))
-	if f := s.GetForecast(); forecast(f) != none {
-		p.add("forecast", forecast(f)+", based on the last "+observed(f))
+	p.Add("bound to random MACs", fmt.Sprint(u.GetRandomMac()))
+	if f := s.GetForecast(); forecast(f) != output.None {
+		p.Add("forecast", forecast(f)+", based on the last "+observed(f))
 	}
-	p.add("open", period(s.GetFrom(), s.GetUntil()))
-	p.add("excluded", joinList(s.GetExclude()))
-	p.add("reservations", fmt.Sprint(s.GetReservationCount()))
-	p.add("allocation", s.GetAllocation())
-	p.add("early reuse", yesNo(s.GetEarlyReuse()))
-	p.add("lease time", fmt.Sprintf("%s, from %s to %s", spanOrInfinite(set.GetLeaseDefault()),
-		spanOrInfinite(set.GetLeaseMin()), spanOrInfinite(set.GetLeaseMax())))
+	p.Add("open", period(s.GetFrom(), s.GetUntil()))
+	p.Add("excluded", output.Join(s.GetExclude()))
+	p.Add("reservations", fmt.Sprint(s.GetReservationCount()))
+	p.Add("allocation", s.GetAllocation())
+	p.Add("early reuse", yesNo(s.GetEarlyReuse()))
+	p.Add("lease time", fmt.Sprintf("%s, from %s to %s", output.SpanOrInfinite(set.GetLeaseDefault()),
+		output.SpanOrInfinite(set.GetLeaseMin()), output.SpanOrInfinite(set.GetLeaseMax())))
 	if d := set.GetPressureMax(); d != nil {
-		p.add("when nearly full", fmt.Sprintf("at most %s, if more than %s of a pool is used", spanOrInfinite(d),
-			permille(set.GetPressureAbovePermille())))
+		p.Add("when nearly full", fmt.Sprintf("at most %s, if more than %s of a pool is used",
+			output.SpanOrInfinite(d), permille(set.GetPressureAbovePermille())))
 	}
-	p.add("T1, T2", permille(set.GetT1Permille())+", "+permille(set.GetT2Permille()))
-	p.add("timer spread", permille(set.GetTimerSpreadPermille()))
+	p.Add("T1, T2", permille(set.GetT1Permille())+", "+permille(set.GetT2Permille()))
+	p.Add("timer spread", permille(set.GetTimerSpreadPermille()))
 	six := strings.Contains(s.GetPrefix(), ":")
 	if six {
 		settings6(&p, set)
 	} else {
-		p.add("authoritative", yesNo(set.GetAuthoritative()))
+		p.Add("authoritative", yesNo(set.GetAuthoritative()))
 		switches(&p, set)
 	}
-	p.add("clients identified by", set.GetMatch())
-	p.add("firmware handover", yesNo(set.GetFirmwareHandover()))
-	p.add("one lease per client", yesNo(set.GetOneLeasePerClient()))
-	p.add("next server", set.GetNextServer())
-	p.add("server name", set.GetServerName())
-	p.add("boot file", set.GetBootFile())
+	p.Add("clients identified by", set.GetMatch())
+	p.Add("firmware handover", yesNo(set.GetFirmwareHandover()))
+	p.Add("one lease per client", yesNo(set.GetOneLeasePerClient()))
+	p.Add("next server", set.GetNextServer())
+	p.Add("server name", set.GetServerName())
+	p.Add("boot file", set.GetBootFile())
 	if !six {
-		p.add("reply size", fmt.Sprintf("%d to %d octets", set.GetMinReplySize(), set.GetMaxReplySize()))
+		p.Add("reply size", fmt.Sprintf("%d to %d octets", set.GetMinReplySize(), set.GetMaxReplySize()))
 	}
-	p.add("always sent", joinList(set.GetAlwaysSend()))
-	p.add("never sent", joinList(set.GetNeverSend()))
+	p.Add("always sent", output.Join(set.GetAlwaysSend()))
+	p.Add("never sent", output.Join(set.GetNeverSend()))
 	for _, o := range set.GetOptions() {
-		p.add(nameOr(o.GetName(), fmt.Sprintf("option %d", o.GetCode())), o.GetValue())
+		p.Add(nameOr(o.GetName(), fmt.Sprintf("option %d", o.GetCode())), o.GetValue())
 	}
-	if err := p.print(t.out); err != nil || len(s.GetPools()) == 0 {
+	if err := p.Print(inv.Out); err != nil || len(s.GetPools()) == 0 {
 		return err
 	}
-	fmt.Fprintln(t.out)
-	table := columns{names: []string{
+	fmt.Fprintln(inv.Out)
+	table := output.Table{Columns: []string{
 		"POOL", "SIZE", "USED", "FREE", "DECLINED", "USE", "CLASSES", "OPEN", "+NAME",
 	}}
 	for _, pool := range s.GetPools() {
 		u := pool.GetUsage()
-		table.add(describePool(pool), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
-			percent(u), orNone(joinList(pool.GetClasses())), orNone(period(pool.GetFrom(), pool.GetUntil())),
-			orNone(pool.GetName()))
+		table.Add(describePool(pool), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
+			percent(u), output.OrNone(output.Join(pool.GetClasses())),
+			output.OrNone(period(pool.GetFrom(), pool.GetUntil())), output.OrNone(pool.GetName()))
 	}
-	return table.print(t.out, named(s.GetPools()))
+	return table.Print(inv.Out, named(s.GetPools()))
 }
 
 // settings6 adds the IPv6-only settings, under their configuration keys.
-func settings6(p *pairs, set *adminv1.EffectiveSettings) {
+func settings6(p *output.Pairs, set *adminv1.EffectiveSettings) {
 	for _, v := range set.GetValues() {
 		switch v.GetKey() {
 		case "lease.preferred", "rapid-commit", "preference", "unicast":
-			p.add(v.GetKey(), cmp.Or(map[string]string{"true": "yes", "false": "no"}[v.GetValue()], v.GetValue()))
+			p.Add(v.GetKey(), cmp.Or(map[string]string{"true": "yes", "false": "no"}[v.GetValue()], v.GetValue()))
 		}
 	}
 }
@@ -346,31 +352,162 @@ func period(from, until string) string {
 }
 
 // switches adds the on/off settings, under their configuration keys.
-func switches(p *pairs, set *adminv1.EffectiveSettings) {
-	p.add("keep-expiry", yesNo(set.GetKeepExpiry()))
-	p.add("adopt-unknown", yesNo(set.GetAdoptUnknown()))
-	p.add("nak-offlink-renew", yesNo(set.GetNakOfflinkRenew()))
-	p.add("ipv6-only", yesNo(set.GetIpv6Only()))
-	p.add("rapid-commit", yesNo(set.GetRapidCommit()))
-	p.add("min-secs", spanOrInfinite(set.GetMinSecs()))
-	p.add("echo-client-id", yesNo(set.GetEchoClientId()))
-	p.add("always-broadcast", yesNo(set.GetAlwaysBroadcast()))
-	p.add("option-overload", yesNo(set.GetOptionOverload()))
-	p.add("nul-terminate", yesNo(set.GetNulTerminate()))
-	p.add("add-default-to-121", yesNo(set.GetAddDefaultTo_121()))
+func switches(p *output.Pairs, set *adminv1.EffectiveSettings) {
+	p.Add("keep-expiry", yesNo(set.GetKeepExpiry()))
+	p.Add("adopt-unknown", yesNo(set.GetAdoptUnknown()))
+	p.Add("nak-offlink-renew", yesNo(set.GetNakOfflinkRenew()))
+	p.Add("ipv6-only", yesNo(set.GetIpv6Only()))
+	p.Add("rapid-commit", yesNo(set.GetRapidCommit()))
+	p.Add("min-secs", output.SpanOrInfinite(set.GetMinSecs()))
+	p.Add("echo-client-id", yesNo(set.GetEchoClientId()))
+	p.Add("always-broadcast", yesNo(set.GetAlwaysBroadcast()))
+	p.Add("option-overload", yesNo(set.GetOptionOverload()))
+	p.Add("nul-terminate", yesNo(set.GetNulTerminate()))
+	p.Add("add-default-to-121", yesNo(set.GetAddDefaultTo_121()))
 	b := set.GetBootp()
 	words := "reserved addresses only"
 	if b.GetDynamic() {
-		words = "addresses from pools, for " + spanOrInfinite(b.GetLease())
+		words = "addresses from pools, for " + output.SpanOrInfinite(b.GetLease())
 	}
-	p.add("BOOTP", words)
-	p.add("BOOTP files", joinList(b.GetFiles()))
-	p.add("BOOTP strict-files", yesNo(b.GetStrictFiles()))
-	p.add("BOOTP always-options", yesNo(b.GetAlwaysOptions()))
-	p.add("BOOTP short-requests", yesNo(b.GetShortRequests()))
+	p.Add("BOOTP", words)
+	p.Add("BOOTP files", output.Join(b.GetFiles()))
+	p.Add("BOOTP strict-files", yesNo(b.GetStrictFiles()))
+	p.Add("BOOTP always-options", yesNo(b.GetAlwaysOptions()))
+	p.Add("BOOTP short-requests", yesNo(b.GetShortRequests()))
 }
 
 // permille formats a value in thousandths as a percentage.
 func permille(n uint32) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", n/10, n%10), ".0") + "%"
+}
+
+// subnetAdd returns the command that adds a subnet to the text of the configuration.
+func subnetAdd(inv *invocation.Invocation) *cobra.Command {
+	req, options := &adminv1.DraftSubnetRequest{Options: map[string]string{}}, &adminv1.Reservation{}
+	var e configchange.Flags
+	c := &cobra.Command{
+		Use:   "add NETWORK",
+		Short: "Add a subnet",
+		Long: `Add a subnet to the configuration, and show the same preview as dhcpctl config apply.
+The rest of the text stays as it is. Without --pool, only reserved devices get an address.`,
+		Example: "  dhcpctl subnet add 10.70.0.0/24 --name Annex --pool 10.70.0.100-10.70.0.199 --router 10.70.0.1",
+		Args:    cli.Exactly("NETWORK"),
+		RunE: func(c *cobra.Command, args []string) error {
+			req.Prefix = args[0]
+			req.SingleLeaseTime = c.Flags().Changed("lease")
+			for _, o := range options.GetOptions() {
+				req.Options[o.GetName()] = o.GetValue()
+			}
+			draft, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSubnetServiceClient,
+				adminv1.SubnetServiceClient.DraftSubnet, req)
+			if err != nil {
+				return err
+			}
+			return configchange.Apply(inv, c, &e, "subnet "+args[0], e.BasedOn(c, draft))
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&req.Name, "name", "", "name of the subnet")
+	f.StringVar(&req.Note, "note", "", "free-text note")
+	f.StringSliceVar(&req.Pools, "pool", nil, "range of addresses for clients; may be repeated")
+	f.StringSliceVar(&req.Exclude, "exclude", nil, "addresses that the pools never assign; may be repeated")
+	f.StringSliceVar(&req.Routers, "router", nil, "address of a router; may be repeated")
+	f.StringSliceVar(&req.DnsServers, "dns-server", nil, "address of a DNS server; may be repeated")
+	f.StringSliceVar(&req.Relays, "relay", nil, "accept only this relay agent; may be repeated")
+	f.StringVar(&req.LeaseTime, "lease", "", "default and maximum lease time, such as 8h (default: inherited)")
+	optionFlag(f, options)
+	e.AddTo(f)
+	return inv.Asks(c)
+}
+
+// subnetDelete returns the command that removes a subnet and its reservations.
+func subnetDelete(inv *invocation.Invocation) *cobra.Command {
+	var e configchange.Flags
+	c := &cobra.Command{
+		Use:   "delete SUBNET",
+		Short: "Delete a subnet with its reservations",
+		Long: `Remove a subnet from the configuration, and show the same preview as dhcpctl config apply.
+SUBNET is a prefix or a name. Leases stay until their bookings end.
+
+After a confirmation, the subnet's reservations outside the configuration file are deleted
+too, except those of a source. config rollback does not restore them: to keep a copy, save
+dhcpctl reservation list --subnet SUBNET -o csv.`,
+		Example: "  dhcpctl subnet delete 10.68.0.0/24 --dry-run",
+		Args:    cli.Exactly("SUBNET"),
+		RunE:    func(c *cobra.Command, args []string) error { return deleteSubnet(inv, c, &e, args[0]) },
+	}
+	e.AddTo(c.Flags())
+	return inv.Asks(c)
+}
+
+// deleteSubnet deletes the records last, so that a refused configuration loses none.
+func deleteSubnet(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags, subnet string) error {
+	draft, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSubnetServiceClient,
+		adminv1.SubnetServiceClient.DraftSubnet, &adminv1.DraftSubnetRequest{Prefix: subnet, Delete: true})
+	if err != nil {
+		return err
+	}
+	listed, err := allReservations(inv, c, subnet, "")
+	if err != nil {
+		return err
+	}
+	var changes []*adminv1.ReservationChange
+	for _, r := range listed.GetReservations() {
+		if r.GetNumber() != 0 && r.GetSource() == "" {
+			seen := &adminv1.Reservation{Number: r.GetNumber(), RecordRevision: r.GetRecordRevision()}
+			changes = append(changes, &adminv1.ReservationChange{Reservation: seen, Delete: true})
+		}
+	}
+	name, source := "subnet "+subnet, e.BasedOn(c, draft)
+	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.Expected(c)}
+	return configchange.Replace(inv, c, e, diff,
+		func(expected *uint64, dry bool) (configchange.Response, error) {
+			if len(changes) > 0 {
+				records := output.Count(uint64(len(changes)), "reservation") + " outside the file"
+				fmt.Fprintf(inv.Err, "note: this command also deletes %s\n", records)
+				if err := inv.Confirm(c, "Delete %s and %s?", name, records); err != nil {
+					return nil, err
+				}
+			}
+			resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
+				adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
+					Source: source, Name: name, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
+					Overwrite: true, // Replace has already asked for confirmation.
+				})
+			if err != nil || dry {
+				return resp, err
+			}
+			if err := deleteRemaining(inv, c, changes); err != nil {
+				return nil, fmt.Errorf("%s is deleted, but dhcpctl status names reservations that remain: %w", name, err)
+			}
+			return resp, nil
+		}, name+" deleted")
+}
+
+// deleteRemaining sends the deletions whose records still exist. The node has already deleted the records
+// that the configuration repeated.
+func deleteRemaining(inv *invocation.Invocation, c *cobra.Command, deletions []*adminv1.ReservationChange,
+) error {
+	if len(deletions) == 0 {
+		return nil
+	}
+	listed, err := allReservations(inv, c, "", "")
+	if err != nil {
+		return err
+	}
+	exists := make(map[uint64]bool)
+	for _, r := range listed.GetReservations() {
+		exists[r.GetNumber()] = true
+	}
+	deletions = slices.DeleteFunc(deletions, func(d *adminv1.ReservationChange) bool {
+		return !exists[d.GetReservation().GetNumber()]
+	})
+	for some := range slices.Chunk(deletions, reservationPage) {
+		_, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
+			adminv1.ReservationServiceClient.ChangeReservations, &adminv1.ChangeReservationsRequest{Changes: some})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

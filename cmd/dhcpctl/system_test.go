@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"port67/cmd/dhcpctl/invocation"
 )
 
 // On macOS and Windows, commands do not advise what is possible only on Linux.
@@ -12,17 +14,17 @@ func TestSystem_NotLinux(t *testing.T) {
 		args, want string
 		code       int
 	}{
-		{"probe", "dhcpctl: probe needs Linux", exitRefused},
-		{"load", "dhcpctl: load needs Linux", exitRefused},
-		{"backup schedule --dry-run", "dhcpctl: backup schedule needs Linux", exitRefused},
-		{"backup restore", "dhcpctl: backup restore needs Linux", exitRefused},
-		{"probe --help", "This command needs Linux.", exitDone},
-		{"cluster status", "no cluster is chosen", exitUnreachable},
-		{"doctor", "not checked: no node is expected on this machine", exitRefused},
+		{"probe", "dhcpctl: probe needs Linux", invocation.ExitRefused},
+		{"load", "dhcpctl: load needs Linux", invocation.ExitRefused},
+		{"backup schedule --dry-run", "dhcpctl: backup schedule needs Linux", invocation.ExitRefused},
+		{"backup restore", "dhcpctl: backup restore needs Linux", invocation.ExitRefused},
+		{"probe --help", "This command needs Linux.", invocation.ExitDone},
+		{"cluster status", "no cluster is chosen", invocation.ExitUnreachable},
+		{"doctor", "not checked: no node is expected on this machine", invocation.ExitRefused},
 	} {
 		var out bytes.Buffer
 		code := run(strings.Fields(c.args),
-			terminal{out: &out, err: &out, getenv: func(string) string { return "" }, notLinux: true})
+			invocation.Terminal{Out: &out, Err: &out, Getenv: func(string) string { return "" }, NotLinux: true})
 		if code != c.code || !strings.Contains(out.String(), c.want) {
 			t.Errorf("dhcpctl %s: exit code %d and %q, want %d and %q", c.args, code, &out, c.code, c.want)
 		}

@@ -7,12 +7,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // addLosses adds what clients would notice after each failure. Failures with the same effect share a line.
-func addLosses(p *pairs, st *adminv1.GetStatusResponse) {
+func addLosses(p *output.Pairs, st *adminv1.GetStatusResponse) {
 	var effects []string
 	lost := map[string][]string{}
 	for _, l := range st.GetLosses() {
@@ -22,28 +25,28 @@ func addLosses(p *pairs, st *adminv1.GetStatusResponse) {
 		lost[l.GetText()] = append(lost[l.GetText()], cmp.Or(l.GetNode(), "room "+l.GetRoom()))
 	}
 	for _, effect := range effects {
-		p.add("if lost", humanize.List(lost[effect], "or")+": "+effect)
+		p.Add("if lost", humanize.List(lost[effect], "or")+": "+effect)
 	}
 	if all := st.GetUnjudgedSubnets(); len(all) > 0 && len(st.GetLosses()) > 0 && len(st.GetNodes()) > 1 {
 		const named = 3
 		if len(all) > named+1 {
 			all = append(all[:named:named], fmt.Sprint(len(all)-named, " more"))
 		}
-		p.add("not judged", "no node has received a broadcast from "+humanize.List(all, "or"))
+		p.Add("not judged", "no node has received a broadcast from "+humanize.List(all, "or"))
 	}
 }
 
 // warn prints the warnings of a response.
-func (t *tool) warn(warnings []string) {
+func warn(inv *invocation.Invocation, warnings []string) {
 	for _, w := range warnings {
-		fmt.Fprintln(t.err, "warning:", w)
+		fmt.Fprintln(inv.Err, "warning:", w)
 	}
 }
 
 // clusterTakeOver returns the command that continues the cluster with half of its voters.
-func (t *tool) clusterTakeOver() *cobra.Command {
+func clusterTakeOver(inv *invocation.Invocation) *cobra.Command {
 	request := &adminv1.TakeOverRequest{}
-	c := t.asks(&cobra.Command{
+	c := inv.Asks(&cobra.Command{
 		Use:   "take-over",
 		Short: "Continue after one of two nodes, or two of four, have failed",
 		Long: `Continue the service after exactly half of the voters have failed: one of two, or two of
@@ -61,31 +64,31 @@ they meet. A node of two also serves alone after the other has stopped cleanly.
 If you cannot rule out that the absent nodes served alone before they failed, use
 --close-pools.`,
 		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			takeOver := func(validateOnly bool) (*adminv1.TakeOverResponse, error) {
 				request.ValidateOnly = validateOnly
-				return call(t, c, waitLong, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.TakeOver,
-					request)
+				return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
+					adminv1.ClusterServiceClient.TakeOver, request)
 			}
 			resp, err := takeOver(true)
 			if err != nil {
 				return err
 			}
-			if err = t.confirm(c, "%s", takeOverQuestion(resp)); err == nil && !t.dryRun {
+			if err = inv.Confirm(c, "%s", takeOverQuestion(resp)); err == nil && !inv.DryRun {
 				resp, err = takeOver(false)
 			}
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "%s", takeOverResult(resp))
+			return inv.Report(resp, "%s", takeOverResult(resp))
 		},
 	})
 	c.Flags().BoolVar(&request.ClosePools, "close-pools", false,
 		"begin a recovery in any case, because the absent nodes may have served alone")
 	c.Flags().BoolVar(&request.AfterRestart, "after-restart", false,
 		"below feature level 6: state that no lease is missing, although this node cannot prove it")
-	return aboutOneNode(c)
+	return invocation.AboutOneNode(c)
 }
 
 func takeOverQuestion(r *adminv1.TakeOverResponse) string {
@@ -118,8 +121,8 @@ func takeOverResult(r *adminv1.TakeOverResponse) string {
 }
 
 // clusterForgetOld returns the command that ends the search for old nodes.
-func (t *tool) clusterForgetOld() *cobra.Command {
-	return t.asks(&cobra.Command{
+func clusterForgetOld(inv *invocation.Invocation) *cobra.Command {
+	return inv.Asks(&cobra.Command{
 		Use:   "forget-old",
 		Short: "Stop looking for old nodes that you have wiped",
 		Long: `Stop looking for old nodes. After a restore, and after the removal of a node that was
@@ -127,10 +130,10 @@ absent at a take-over, the cluster keeps calling the old nodes, because they cou
 with their old data and give the same addresses to other clients. dhcpctl cluster status
 lists them. Run this command when their data folders are wiped or destroyed.`,
 		Example: "  dhcpctl cluster forget-old --dry-run\n  dhcpctl cluster forget-old",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			forget := func(validateOnly bool) (*adminv1.ForgetOldNodesResponse, error) {
-				return call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+				return invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 					adminv1.ClusterServiceClient.ForgetOldNodes, &adminv1.ForgetOldNodesRequest{ValidateOnly: validateOnly})
 			}
 			resp, err := forget(true)
@@ -139,16 +142,16 @@ lists them. Run this command when their data folders are wiped or destroyed.`,
 			}
 			old := humanize.List(resp.GetOldNodes(), "and")
 			if old == "" {
-				return t.report(resp, "there are no old nodes to forget")
+				return inv.Report(resp, "there are no old nodes to forget")
 			}
-			err = t.confirm(c, "Is the old data of %s wiped? A machine that is switched off may still have it.", old)
-			if err == nil && !t.dryRun {
+			err = inv.Confirm(c, "Is the old data of %s wiped? A machine that is switched off may still have it.", old)
+			if err == nil && !inv.DryRun {
 				resp, err = forget(false)
 			}
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "the cluster no longer looks for %s", old)
+			return inv.Report(resp, "the cluster no longer looks for %s", old)
 		},
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"port67/cmd/dhcpctl/invocation"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -41,7 +42,7 @@ func TestTakeOver_P1_FlagsReachTheNode(t *testing.T) {
 		go server.Serve(l)
 		var out strings.Builder
 		code := run([]string{"cluster", "take-over", flag, "--yes", "--socket", socket},
-			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
+			invocation.Terminal{In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(string) string { return "" }})
 		server.GracefulStop()
 		if got := node.tookOver.Load(); code != 0 || !proto.Equal(got, want) {
 			t.Errorf("%s: got exit code %d and the request %v, want 0 and %v\n%s", flag, code, got, want, &out)

@@ -13,11 +13,14 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // topCommand returns the command that shows a continuously updated overview.
-func (t *tool) topCommand() *cobra.Command {
+func topCommand(inv *invocation.Invocation) *cobra.Command {
 	var every time.Duration
 	var node string
 	count := 0
@@ -28,22 +31,22 @@ func (t *tool) topCommand() *cobra.Command {
 outcomes, until you press Ctrl-C. The messages come from one node; choose another node
 with --node.`,
 		Example: "  dhcpctl top\n  dhcpctl --context lab top --node n2 --every 10s",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if every <= 0 || count < 0 {
-				return usagef(c, "%s: --every must be more than 0, and --count must not be negative", c.CommandPath())
+				return cli.Usagef(c, "%s: --every must be more than 0, and --count must not be negative", c.CommandPath())
 			}
-			if err := t.switchToNode(c, node); err != nil {
+			if err := switchToNode(inv, c, node); err != nil {
 				return err
 			}
-			return t.watchTop(c, every, count)
+			return watchTop(inv, c, every, count)
 		},
 	}
 	c.Flags().DurationVar(&every, "every", 2*time.Second, "time between two updates")
 	c.Flags().IntVar(&count, "count", 0, "stop after this many updates (default never)")
 	c.Flags().StringVar(&node, "node", "",
 		"show the messages of this node (default: the node that dhcpctl is connected to)")
-	return aboutOneNode(c)
+	return invocation.AboutOneNode(c)
 }
 
 // traffic is a snapshot of a node's message counters.
@@ -71,11 +74,11 @@ const (
 )
 
 // watchTop updates the display until the user stops it or the number of updates is reached.
-func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error {
+func watchTop(inv *invocation.Invocation, c *cobra.Command, every time.Duration, looks int) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
-	terminal, isFile := raw(t.out).(*os.File)
-	full := isFile && isTerminal(terminal) && t.format != "json" && t.format != "yaml"
+	terminal, isFile := output.Raw(inv.Out).(*os.File)
+	full := isFile && isTerminal(terminal) && inv.Format != "json" && inv.Format != "yaml"
 	if full {
 		fmt.Fprint(terminal, screenOwn)
 		defer fmt.Fprint(terminal, screenBack)
@@ -88,7 +91,7 @@ func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error 
 		if full {
 			width, height, _ = term.GetSize(int(terminal.Fd()))
 		}
-		page, next, err := t.renderTop(c, last, height)
+		page, next, err := renderTop(inv, c, last, height)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -97,7 +100,7 @@ func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error 
 		case full:
 			page = screenHome + cutToSize(page, width, height)
 		}
-		if _, err := io.WriteString(raw(t.out), page); err != nil {
+		if _, err := io.WriteString(output.Raw(inv.Out), page); err != nil {
 			return err
 		}
 		if n == looks {
@@ -114,40 +117,41 @@ func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error 
 
 // renderTop queries a node and returns one screen of output. rows is the height of the terminal, or 0 if
 // unknown.
-func (t *tool) renderTop(c *cobra.Command, last *traffic, rows int) (string, *traffic, error) {
-	status, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+func renderTop(inv *invocation.Invocation, c *cobra.Command, last *traffic, rows int,
+) (string, *traffic, error) {
+	status, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{})
 	if err != nil {
 		return "", nil, err
 	}
-	heard, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+	heard, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetTraffic, &adminv1.GetTrafficRequest{})
 	if err != nil {
 		return "", nil, err
 	}
 	now := &traffic{time.Now(), heard.GetTraffic()}
-	subnets, err := t.allSubnets(c, true)
+	subnets, err := allSubnets(inv, c, true)
 	if err != nil {
 		return "", nil, err
 	}
 	list := subnets.GetSubnets()
 	slices.SortStableFunc(list, func(a, b *adminv1.Subnet) int { return cmp.Compare(fullness(b), fullness(a)) })
 
-	out, page := t.out, &bytes.Buffer{}
-	t.out = &inert{to: page} // The tables are printed to t.out.
-	defer func() { t.out = out }()
-	err = t.show(heard, func(wide bool) error {
+	out, page := inv.Out, &bytes.Buffer{}
+	inv.Out = output.Inert(page) // The tables are printed to inv.Out.
+	defer func() { inv.Out = out }()
+	err = inv.Show(heard, func(wide bool) error {
 		fmt.Fprintf(page, "%s  %s  leader %s  %s\n\n", now.at.Format(time.TimeOnly), heard.GetNodeName(),
-			orNone(status.GetLeaderName()), status.GetQuorumMargin())
-		if err := trafficTable(now, last, trafficRows(rows, len(status.GetNodes()))).print(page, wide); err != nil {
+			output.OrNone(status.GetLeaderName()), status.GetQuorumMargin())
+		if err := trafficTable(now, last, trafficRows(rows, len(status.GetNodes()))).Print(page, wide); err != nil {
 			return err
 		}
 		fmt.Fprintln(page)
-		if err := t.nodeTable(status.GetNodes(), wide); err != nil {
+		if err := nodeTable(inv, status.GetNodes(), wide); err != nil {
 			return err
 		}
 		fmt.Fprintln(page)
-		return t.subnetTable(list, wide)
+		return subnetTable(inv, list, wide)
 	})
 	return page.String(), now, err
 }
@@ -168,8 +172,8 @@ func trafficRows(rows, nodes int) int {
 }
 
 // trafficTable lists the most frequent message types and outcomes, with their rates since the last update.
-func trafficTable(now, last *traffic, most int) *columns {
-	table := &columns{names: []string{"MESSAGE", "OUTCOME", "PER SECOND", "SINCE START"}}
+func trafficTable(now, last *traffic, most int) *output.Table {
+	table := &output.Table{Columns: []string{"MESSAGE", "OUTCOME", "PER SECOND", "SINCE START"}}
 	type line struct {
 		*adminv1.Traffic
 		rate float64
@@ -186,11 +190,11 @@ func trafficTable(now, last *traffic, most int) *columns {
 		return cmp.Or(cmp.Compare(b.rate, a.rate), cmp.Compare(b.GetMessages(), a.GetMessages()))
 	})
 	for _, l := range lines[:min(len(lines), most)] {
-		rate := none
+		rate := output.None
 		if !last.at.IsZero() {
 			rate = fmt.Sprintf("%.1f", l.rate)
 		}
-		table.add(l.GetType(), l.GetOutcome(), rate, l.GetMessages())
+		table.Add(l.GetType(), l.GetOutcome(), rate, l.GetMessages())
 	}
 	return table
 }

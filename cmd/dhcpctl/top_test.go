@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 	"github.com/creack/pty"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/server/admin/admintest"
 )
 
@@ -34,8 +35,8 @@ func onTerminal(t *testing.T, socket string, rows, cols uint16, args ...string) 
 		defer close(read)
 		_, _ = io.Copy(&got, master) // The copy ends with an error when the other end is closed.
 	}()
-	code := run(append([]string{"--socket", socket}, args...), terminal{
-		in: slave, out: slave, err: slave, getenv: func(string) string { return "" }, interactive: true,
+	code := run(append([]string{"--socket", socket}, args...), invocation.Terminal{
+		In: slave, Out: slave, Err: slave, Getenv: func(string) string { return "" }, Interactive: true,
 	})
 	_ = slave.Close()
 	<-read
@@ -87,7 +88,7 @@ func TestImport_ShowsProgress(t *testing.T) {
 	}
 	defer stop()
 	text := "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname,state,user_context,pool_id\n"
-	for i := range importPage + 1 {
+	for i := range 501 { // one more than a page
 		text += fmt.Sprintf("10.67.%d.%d,02:67:00:00:%02x:%02x,,4000000000,5700000000,7,0,0,,0,,0\n", 2+i/256, i%256, i/256,
 			i%256)
 	}

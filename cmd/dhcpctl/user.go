@@ -18,6 +18,9 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/certs"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
@@ -30,35 +33,35 @@ const roleHelp = `Each role includes the permissions of the roles listed above i
   administrator   everything`
 
 // userNoun returns the commands for accounts.
-func (t *tool) userNoun() *cobra.Command {
-	return noun("user", "Show and change accounts, tokens and certificates",
+func userNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("user", "Show and change accounts, tokens and certificates",
 		`Show and change the accounts with which people and programs access the cluster, through
 the web console, dhcpctl and the API.
 
 `+roleHelp,
-		t.userList(), t.userAdd(), t.userUpdate(), t.userDelete(), t.userPassword(), t.userCertificate(),
-		t.userToken())
+		userList(inv), userAdd(inv), userUpdate(inv), userDelete(inv), userPassword(inv), userCertificate(inv),
+		userToken(inv))
 }
 
 // parseRole parses a role name. An empty name yields the unspecified role.
 func parseRole(c *cobra.Command, word string) (adminv1.Role, error) {
 	r, ok := adminv1.Role_value["ROLE_"+strings.ToUpper(word)]
 	if word != "" && (!ok || r == 0) {
-		return 0, usagef(c, "--role %s: must be one of viewer, operator, editor, administrator", word)
+		return 0, cli.Usagef(c, "--role %s: must be one of viewer, operator, editor, administrator", word)
 	}
 	return adminv1.Role(r), nil
 }
 
 func roleWord(r adminv1.Role) string { return enumWord(r, "ROLE_") }
 
-func (t *tool) userList() *cobra.Command {
+func userList(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the accounts", Long: "List the accounts by name.", Example: "  dhcpctl user list",
-		Args: exactly(),
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			all := &adminv1.ListAccountsResponse{}
-			err := pages(func(token string) (string, error) {
-				page, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			err := invocation.Pages(func(token string) (string, error) {
+				page, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 					adminv1.AccessServiceClient.ListAccounts,
 					&adminv1.ListAccountsRequest{PageSize: reservationPage, PageToken: token})
 				all.Accounts = append(all.Accounts, page.GetAccounts()...)
@@ -67,25 +70,26 @@ func (t *tool) userList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return t.show(all, func(wide bool) error {
-				table := columns{names: []string{"USER", "ROLE", "SUBNETS", "PASSWORD", "STATUS"}}
+			return inv.Show(all, func(wide bool) error {
+				table := output.Table{Columns: []string{"USER", "ROLE", "SUBNETS", "PASSWORD", "STATUS"}}
 				for _, a := range all.GetAccounts() {
-					password, status := none, "enabled"
+					password, status := output.None, "enabled"
 					if a.GetHasPassword() {
 						password = "set"
 					}
 					if a.GetDisabled() {
 						status = "disabled"
 					}
-					table.add(a.GetName(), roleWord(a.GetRole()), nameOr(joinList(a.GetSubnets()), "all"), password, status)
+					table.Add(a.GetName(), roleWord(a.GetRole()), nameOr(output.Join(a.GetSubnets()), "all"), password,
+						status)
 				}
-				return table.print(t.out, wide)
+				return table.Print(inv.Out, wide)
 			})
 		},
 	}
 }
 
-func (t *tool) userAdd() *cobra.Command {
+func userAdd(inv *invocation.Invocation) *cobra.Command {
 	var role, file string
 	var subnets []string
 	var without bool
@@ -99,7 +103,7 @@ programs.
 ` + roleHelp,
 		Example: "  dhcpctl user add ada --role editor\n" +
 			"  dhcpctl user add monitoring --role viewer --no-password",
-		Args: exactly("NAME"),
+		Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r, err := parseRole(c, role)
 			if err != nil {
@@ -107,19 +111,19 @@ programs.
 			}
 			password := ""
 			if !without {
-				if password, err = t.password(c, file, "Password for "+args[0]); err != nil {
+				if password, err = readPassword(inv, c, file, "Password for "+args[0]); err != nil {
 					return err
 				}
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 				adminv1.AccessServiceClient.CreateAccount, &adminv1.CreateAccountRequest{
 					Account:  &adminv1.Account{Name: args[0], Role: r, Subnets: subnets},
-					Password: password, ValidateOnly: t.dryRun,
+					Password: password, ValidateOnly: inv.DryRun,
 				})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "user %s added: %s", args[0], roleWord(resp.GetAccount().GetRole()))
+			return inv.Report(resp, "user %s added: %s", args[0], roleWord(resp.GetAccount().GetRole()))
 		},
 	}
 	c.Flags().StringVar(&role, "role", "viewer", "role: viewer, operator, editor or administrator")
@@ -127,10 +131,10 @@ programs.
 		"allow changes only to leases and reservations in this subnet; may be repeated")
 	c.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this file")
 	c.Flags().BoolVar(&without, "no-password", false, "create an account without a password")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
-func (t *tool) userUpdate() *cobra.Command {
+func userUpdate(inv *invocation.Invocation) *cobra.Command {
 	var role string
 	var a adminv1.Account
 	c := &cobra.Command{
@@ -140,7 +144,7 @@ func (t *tool) userUpdate() *cobra.Command {
 give a flag are changed; --subnet "" removes the restriction to subnets. --disabled
 takes effect at once: the account's logins, tokens and certificates are refused.`,
 		Example: "  dhcpctl user update ada --role operator\n  dhcpctl user update ada --disabled",
-		Args:    exactly("NAME"),
+		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
 			if a.Role, err = parseRole(c, role); err != nil {
@@ -153,27 +157,27 @@ takes effect at once: the account's logins, tokens and certificates are refused.
 				}
 			}
 			if len(mask.GetPaths()) == 0 {
-				return usagef(c, "%s: nothing to change: give --role, --subnet or --disabled", c.CommandPath())
+				return cli.Usagef(c, "%s: nothing to change: give --role, --subnet or --disabled", c.CommandPath())
 			}
 			a.Name = args[0]
-			resp, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 				adminv1.AccessServiceClient.UpdateAccount,
-				&adminv1.UpdateAccountRequest{Account: &a, UpdateMask: mask, ValidateOnly: t.dryRun})
+				&adminv1.UpdateAccountRequest{Account: &a, UpdateMask: mask, ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "user %s updated", args[0])
+			return inv.Report(resp, "user %s updated", args[0])
 		},
 	}
 	c.Flags().StringVar(&role, "role", "", "new role: viewer, operator, editor or administrator")
 	c.Flags().StringSliceVar(&a.Subnets, "subnet", nil,
 		"allow changes only to leases and reservations in this subnet; may be repeated")
 	c.Flags().BoolVar(&a.Disabled, "disabled", false, "disable the account; --disabled=false enables it again")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
-func (t *tool) userDelete() *cobra.Command {
-	return t.asks(&cobra.Command{
+func userDelete(inv *invocation.Invocation) *cobra.Command {
+	return inv.Asks(&cobra.Command{
 		Use: "delete NAME", Short: "Delete an account",
 		Long: `Delete an account with its tokens and certificates.
 
@@ -181,32 +185,32 @@ port67d init creates a certificate for the first administrator. Do not delete an
 with the same name as that certificate, because the certificate then has full access.
 Disable the account instead.`,
 		Example: "  dhcpctl user delete ada",
-		Args:    exactly("NAME"),
+		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.DeleteAccountRequest{Name: args[0], ValidateOnly: true}
-			resp, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 				adminv1.AccessServiceClient.DeleteAccount, req)
 			if err != nil {
 				return err
 			}
-			err = t.confirm(c, "Delete user %s and %s?", args[0], count(uint64(resp.GetTokens()), "token"))
+			err = inv.Confirm(c, "Delete user %s and %s?", args[0], output.Count(uint64(resp.GetTokens()), "token"))
 			if err != nil {
 				return err
 			}
-			if !t.dryRun {
+			if !inv.DryRun {
 				req.ValidateOnly = false
-				resp, err = call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+				resp, err = invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 					adminv1.AccessServiceClient.DeleteAccount, req)
 				if err != nil {
 					return err
 				}
 			}
-			return t.report(resp, "user %s deleted", args[0])
+			return inv.Report(resp, "user %s deleted", args[0])
 		},
 	})
 }
 
-func (t *tool) userPassword() *cobra.Command {
+func userPassword(inv *invocation.Invocation) *cobra.Command {
 	var file string
 	c := &cobra.Command{
 		Use:   "password NAME",
@@ -214,40 +218,40 @@ func (t *tool) userPassword() *cobra.Command {
 		Long: `Set the password of an account, and end the account's login sessions. API tokens stay
 valid. dhcpctl asks for the password, or reads it from a file.`,
 		Example: "  dhcpctl user password ada",
-		Args:    exactly("NAME"),
+		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			password, err := t.password(c, file, "New password for "+args[0])
+			password, err := readPassword(inv, c, file, "New password for "+args[0])
 			if err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 				adminv1.AccessServiceClient.SetPassword,
-				&adminv1.SetPasswordRequest{Name: args[0], Password: password, ValidateOnly: t.dryRun})
+				&adminv1.SetPasswordRequest{Name: args[0], Password: password, ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "password of %s set", args[0])
+			return inv.Report(resp, "password of %s set", args[0])
 		},
 	}
 	c.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this file")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
-// password reads a password from a file or from the terminal. On a terminal it asks twice, without echo.
-func (t *tool) password(c *cobra.Command, file, question string) (string, error) {
-	first, err := t.passwordOnce(c, file, question)
-	if _, hidden := t.in.(*os.File); err != nil || file != "" || !hidden {
+// readPassword reads a password from a file or from the terminal. On a terminal it asks twice, without echo.
+func readPassword(inv *invocation.Invocation, c *cobra.Command, file, question string) (string, error) {
+	first, err := readPasswordOnce(inv, c, file, question)
+	if _, hidden := inv.In.(*os.File); err != nil || file != "" || !hidden {
 		return first, err
 	}
-	second, err := t.passwordOnce(c, "", "Repeat the password")
+	second, err := readPasswordOnce(inv, c, "", "Repeat the password")
 	if err == nil && first != second {
 		err = errors.New("nothing was changed: the two passwords differ")
 	}
 	return first, err
 }
 
-// passwordOnce is like password, but does not ask for a repetition.
-func (t *tool) passwordOnce(c *cobra.Command, file, question string) (string, error) {
+// readPasswordOnce is like password, but does not ask for a repetition.
+func readPasswordOnce(inv *invocation.Invocation, c *cobra.Command, file, question string) (string, error) {
 	if file != "" {
 		b, err := os.ReadFile(file)
 		if err != nil {
@@ -260,25 +264,25 @@ func (t *tool) passwordOnce(c *cobra.Command, file, question string) (string, er
 		line, _, _ := strings.Cut(words, "\n")
 		return line, nil
 	}
-	if !t.interactive {
-		return "", usagef(c, "%s: needs a password, but there is no terminal: add --password-file",
+	if !inv.Interactive {
+		return "", cli.Usagef(c, "%s: needs a password, but there is no terminal: add --password-file",
 			c.CommandPath())
 	}
-	fmt.Fprint(t.err, question+": ")
-	screen, ok := t.in.(*os.File)
+	fmt.Fprint(inv.Err, question+": ")
+	screen, ok := inv.In.(*os.File)
 	if !ok {
-		line, err := bufio.NewReader(t.in).ReadString('\n')
+		line, err := bufio.NewReader(inv.In).ReadString('\n')
 		if errors.Is(err, io.EOF) {
 			err = nil
 		}
 		return strings.TrimSuffix(line, "\n"), err
 	}
 	typed, err := term.ReadPassword(int(screen.Fd()))
-	fmt.Fprintln(t.err)
+	fmt.Fprintln(inv.Err)
 	return string(typed), err
 }
 
-func (t *tool) userCertificate() *cobra.Command {
+func userCertificate(inv *invocation.Invocation) *cobra.Command {
 	var role, use, out string
 	var valid time.Duration
 	c := &cobra.Command{
@@ -289,7 +293,7 @@ another machine (--cert and --key). The key does not leave this machine.
 Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 		Example: "  dhcpctl user certificate ada --valid-for 8760h\n" +
 			"  dhcpctl --server n1.example.org:6702 --cert ada.crt --key ada.key --ca ca.crt lease list",
-		Args: exactly("NAME"),
+		Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r, err := parseRole(c, role)
 			if err != nil {
@@ -304,14 +308,14 @@ Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 			}
 			resp := &adminv1.CreateAPITokenResponse{}
 			ask := func() (err error) {
-				resp, err = call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+				resp, err = invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 					adminv1.AccessServiceClient.CreateAPIToken, &adminv1.CreateAPITokenRequest{
-						Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: t.dryRun,
+						Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
 						CertificateRequest: csr,
 					})
 				return err
 			}
-			if t.dryRun {
+			if inv.DryRun {
 				err = ask()
 			} else {
 				err = writePair(out+".crt", out+".key", key, func() (string, error) {
@@ -322,8 +326,8 @@ Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "certificate for %s written to %s.crt, key to %s.key, valid until %s",
-				args[0], out, out, clock(resp.GetApiToken().GetExpireTime()))
+			return inv.Report(resp, "certificate for %s written to %s.crt, key to %s.key, valid until %s",
+				args[0], out, out, output.Clock(resp.GetApiToken().GetExpireTime()))
 		},
 	}
 	c.Flags().StringVar(&out, "out", "",
@@ -332,7 +336,7 @@ Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 		"restrict the certificate to this role (default: the role of the user)")
 	c.Flags().StringVar(&use, "for", "certificate", "purpose, shown in lists")
 	c.Flags().DurationVar(&valid, "valid-for", 90*24*time.Hour, "how long the certificate is valid")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
 // newRequest creates a private key (PEM) and a certificate signing request for it (DER).
@@ -382,27 +386,27 @@ func discard(files []*os.File) {
 }
 
 // userToken returns the commands for API tokens.
-func (t *tool) userToken() *cobra.Command {
-	return noun("token", "Show, create and revoke API tokens",
+func userToken(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("token", "Show, create and revoke API tokens",
 		`Show, create and revoke the tokens with which programs access the cluster. A program
 passes its token with dhcpctl --token-file or in the HTTP header Authorization: Bearer
 TOKEN. To let a new node join, use dhcpctl cluster token.`,
-		t.tokenList(), t.tokenAdd(), t.tokenRevoke())
+		tokenList(inv), tokenAdd(inv), tokenRevoke(inv))
 }
 
-func (t *tool) tokenList() *cobra.Command {
+func tokenList(inv *invocation.Invocation) *cobra.Command {
 	req := &adminv1.ListAPITokensRequest{PageSize: reservationPage}
 	c := &cobra.Command{
 		Use: "list [NAME]", Short: "List tokens and certificates",
 		Long:    "List the tokens and certificates of a user, or of all users.",
 		Example: "  dhcpctl user token list\n  dhcpctl user token list ada --logins",
-		Args:    between(0, "NAME"),
+		Args:    cli.Between(0, "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req.Account = strings.Join(args, "")
 			all := &adminv1.ListAPITokensResponse{}
-			err := pages(func(token string) (string, error) {
+			err := invocation.Pages(func(token string) (string, error) {
 				req.PageToken = token
-				page, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+				page, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 					adminv1.AccessServiceClient.ListAPITokens, req)
 				all.ApiTokens = append(all.ApiTokens, page.GetApiTokens()...)
 				return page.GetNextPageToken(), err
@@ -410,18 +414,18 @@ func (t *tool) tokenList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return t.show(all, func(wide bool) error {
-				table := columns{names: []string{"ID", "USER", "ROLE", "FOR", "EXPIRES", "+CREATED", "+PERSON"}}
+			return inv.Show(all, func(wide bool) error {
+				table := output.Table{Columns: []string{"ID", "USER", "ROLE", "FOR", "EXPIRES", "+CREATED", "+PERSON"}}
 				for _, k := range all.GetApiTokens() {
 					use, person := k.GetName(), ""
 					if k.GetLogin() {
 						use = "login"
 						person = k.GetName()
 					}
-					table.add(k.GetId(), k.GetAccount(), roleWord(k.GetRole()), orNone(use), clock(k.GetExpireTime()),
-						clock(k.GetCreateTime()), orNone(person))
+					table.Add(k.GetId(), k.GetAccount(), roleWord(k.GetRole()), output.OrNone(use),
+						output.Clock(k.GetExpireTime()), output.Clock(k.GetCreateTime()), output.OrNone(person))
 				}
-				return table.print(t.out, wide)
+				return table.Print(inv.Out, wide)
 			})
 		},
 	}
@@ -429,7 +433,7 @@ func (t *tool) tokenList() *cobra.Command {
 	return c
 }
 
-func (t *tool) tokenAdd() *cobra.Command {
+func tokenAdd(inv *invocation.Invocation) *cobra.Command {
 	var role, use string
 	var valid time.Duration
 	c := &cobra.Command{
@@ -437,45 +441,45 @@ func (t *tool) tokenAdd() *cobra.Command {
 		Long: `Create a token for a user and print it. The token is not shown again. Keep it secret:
 anybody who has the token can act as this user until the token expires or is revoked.`,
 		Example: "  dhcpctl user token add monitoring --for grafana > token.txt",
-		Args:    exactly("NAME"),
+		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r, err := parseRole(c, role)
 			if err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 				adminv1.AccessServiceClient.CreateAPIToken, &adminv1.CreateAPITokenRequest{
-					Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: t.dryRun,
+					Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
 				})
 			if err != nil {
 				return err
 			}
-			if t.dryRun {
-				return t.report(resp, "a token for %s", args[0])
+			if inv.DryRun {
+				return inv.Report(resp, "a token for %s", args[0])
 			}
-			return t.report(resp, "%s", resp.GetToken())
+			return inv.Report(resp, "%s", resp.GetToken())
 		},
 	}
 	c.Flags().StringVar(&role, "role", "", "restrict the token to this role (default: the role of the user)")
 	c.Flags().StringVar(&use, "for", "", "purpose, shown in lists")
 	c.Flags().DurationVar(&valid, "valid-for", 90*24*time.Hour, "how long the token is valid")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
-func (t *tool) tokenRevoke() *cobra.Command {
-	return t.changes(&cobra.Command{
+func tokenRevoke(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
 		Use: "revoke ID", Short: "Revoke a token or a certificate",
 		Long:    "Revoke a token, a certificate or a login at once. dhcpctl user token list shows the IDs.",
-		Example: "  dhcpctl user token revoke 3f9a2c", Args: exactly("ID"),
+		Example: "  dhcpctl user token revoke 3f9a2c", Args: cli.Exactly("ID"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewAccessServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
 				adminv1.AccessServiceClient.RevokeAPIToken,
-				&adminv1.RevokeAPITokenRequest{Id: args[0], ValidateOnly: t.dryRun})
+				&adminv1.RevokeAPITokenRequest{Id: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
 			gone := resp.GetApiToken()
-			return t.report(resp, "token %s of %s revoked", gone.GetId(), gone.GetAccount())
+			return inv.Report(resp, "token %s of %s revoked", gone.GetId(), gone.GetAccount())
 		},
 	})
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	"port67/internal/buildinfo"
 )
 
@@ -20,22 +23,22 @@ var release string
 func version() string { return buildinfo.Version(release) }
 
 // versionCommand returns the command that shows the version of this program.
-func (t *tool) versionCommand() *cobra.Command {
+func versionCommand(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "Show the version of dhcpctl",
 		Long:    "Show the version of dhcpctl. For the versions of the nodes, use dhcpctl node list -o wide.",
 		Example: "  dhcpctl version -o json",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			fields := []field{
-				{"version", scalar(version())},
-				{"go", scalar(runtime.Version())},
-				{"platform", scalar(runtime.GOOS + "/" + runtime.GOARCH)},
-				{"commit", scalar(buildinfo.Commit())},
+			fields := []output.Field{
+				{Name: "version", Value: version()},
+				{Name: "go", Value: runtime.Version()},
+				{Name: "platform", Value: runtime.GOOS + "/" + runtime.GOARCH},
+				{Name: "commit", Value: buildinfo.Commit()},
 			}
-			return t.showFields(fields, func(bool) error {
-				_, err := fmt.Fprintf(t.out, "dhcpctl %s, %s, %s/%s, commit %s\n", version(), runtime.Version(),
+			return inv.ShowFields(fields, func(bool) error {
+				_, err := fmt.Fprintf(inv.Out, "dhcpctl %s, %s, %s/%s, commit %s\n", version(), runtime.Version(),
 					runtime.GOOS, runtime.GOARCH, buildinfo.Commit())
 				return err
 			})
@@ -45,14 +48,14 @@ func (t *tool) versionCommand() *cobra.Command {
 
 // manCommand returns the command that writes the manual pages. It is hidden, because only package builds use
 // it.
-func (t *tool) manCommand() *cobra.Command {
+func manCommand(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:     "man FOLDER",
 		Short:   "Write the manual pages into a folder",
 		Long:    "Write a manual page for every command into a folder, which is created if it does not exist.",
 		Example: "  dhcpctl man build/man",
 		Hidden:  true,
-		Args:    exactly("FOLDER"),
+		Args:    cli.Exactly("FOLDER"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
 	"port67/test/doctest"
 )
 
@@ -16,14 +17,14 @@ import (
 func TestMan(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "man")
 	var out bytes.Buffer
-	term := terminal{
-		in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" },
+	term := invocation.Terminal{
+		In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(string) string { return "" },
 	}
-	if code := run([]string{"man", dir}, term); code != exitDone {
+	if code := run([]string{"man", dir}, term); code != invocation.ExitDone {
 		t.Fatalf("exit %d: %s", code, out.String())
 	}
 	pages := map[string]bool{}
-	doctest.Every((&tool{terminal: term}).root(), func(c *cobra.Command) {
+	doctest.Every(rootCommand(invocation.New(term, version())), func(c *cobra.Command) {
 		name := strings.ReplaceAll(c.CommandPath(), " ", "-") + ".1"
 		pages[name] = true
 		page, err := os.ReadFile(filepath.Join(dir, name))
@@ -60,8 +61,8 @@ func plain(page string) string {
 
 // A command that takes arguments names them in its usage line, and has an example.
 func TestArguments_AreExplained(t *testing.T) {
-	term := terminal{getenv: func(string) string { return "" }}
-	doctest.Every((&tool{terminal: term}).root(), func(c *cobra.Command) {
+	term := invocation.Terminal{Getenv: func(string) string { return "" }}
+	doctest.Every(rootCommand(invocation.New(term, version())), func(c *cobra.Command) {
 		if c.HasSubCommands() {
 			return
 		}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"port67/cmd/dhcpctl/invocation"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -64,8 +65,8 @@ func (v *views) callWith(token string) {
 func (v *views) run(args ...string) (string, int) {
 	var out strings.Builder
 	env := map[string]string{"DHCPCTL_SOCKET": v.socket}
-	code := run(args, terminal{
-		in: strings.NewReader(""), out: &out, err: v.t.Output(), getenv: func(k string) string { return env[k] }, notLinux: true,
+	code := run(args, invocation.Terminal{
+		In: strings.NewReader(""), Out: &out, Err: v.t.Output(), Getenv: func(k string) string { return env[k] }, NotLinux: true,
 	})
 	return out.String(), code
 }
@@ -299,7 +300,7 @@ func TestClearDeclined_Force(t *testing.T) {
 
 	silent := *c
 	causes()["node_not_responding"](&silent)
-	if _, code := silent.views().run(force...); code != exitRefused || c.Apply(next)[0].Refusal == storage.Granted {
+	if _, code := silent.views().run(force...); code != invocation.ExitRefused || c.Apply(next)[0].Refusal == storage.Granted {
 		t.Errorf("while a node is not responding: exit code %d, want a refusal that frees nothing", code)
 	}
 	if out, code := v.run(force...); code != 0 || !strings.HasPrefix(out, "back in service: 10.67.1.7, 10.67.1.50") {

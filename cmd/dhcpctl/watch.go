@@ -13,15 +13,16 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
 	"port67/client/failover"
-	"port67/internal/apijson"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // leaseWatch returns the command that shows lease changes as they happen.
-func (t *tool) leaseWatch() *cobra.Command {
+func leaseWatch(inv *invocation.Invocation) *cobra.Command {
 	req := &adminv1.WatchLeasesRequest{}
 	var count int
 	var family string
@@ -34,10 +35,10 @@ one object per line. Each line shows a lease that was added, changed or removed.
 dhcpctl events shows more kinds of events, and continues with another node if a node
 fails or is cut off. This command then ends with exit code 3.`,
 		Example: "  dhcpctl lease watch --subnet 10.67.0.0/16\n  dhcpctl lease watch -o json | jq .lease.address",
-		Args:    exactly(),
+		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if count < 0 {
-				return usagef(c, "--count %d: must not be negative", count)
+				return cli.Usagef(c, "--count %d: must not be negative", count)
 			}
 			var err error
 			if req.Family, err = parseFamily(c, family); err != nil {
@@ -45,21 +46,21 @@ fails or is cut off. This command then ends with exit code 3.`,
 			}
 			ctx, stop := untilStopped(c)
 			defer stop()
-			client, err := t.leases(c)
+			client, err := leaseClient(inv, c)
 			if err != nil {
 				return err
 			}
 			stream, err := client.WatchLeases(ctx, req)
 			if err == nil {
-				err = t.watch(stream, count)
+				err = watchLeases(inv, stream, count)
 			}
 			if ctx.Err() != nil || errors.Is(err, io.EOF) {
 				return nil
 			}
 			if errors.Is(err, failover.ErrLeft) { // A watch has no position, so it cannot continue without a gap.
-				fmt.Fprintln(t.err, "dhcpctl: the node has lost its quorum, so changes are missing: repeat the "+
+				fmt.Fprintln(inv.Err, "dhcpctl: the node has lost its quorum, so changes are missing: repeat the "+
 					"command to watch another node, or use dhcpctl events, which misses nothing")
-				return &doneError{exitUnreachable}
+				return invocation.Exit(invocation.ExitUnreachable)
 			}
 			return err
 		},
@@ -81,11 +82,12 @@ func untilStopped(c *cobra.Command) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 }
 
-// watch prints changes from the stream. It stops after the given number of changes; 0 means no limit.
-func (t *tool) watch(stream grpc.ServerStreamingClient[adminv1.WatchLeasesResponse], changes int) error {
+// watchLeases prints changes from the stream. It stops after the given number of changes; 0 means no limit.
+func watchLeases(inv *invocation.Invocation, stream grpc.ServerStreamingClient[adminv1.WatchLeasesResponse],
+	changes int) error {
 	// If the server refuses the watch, it sends no headers, and the first Recv returns the error.
-	if md, err := stream.Header(); err == nil && md != nil && t.format != "json" && t.format != "yaml" {
-		err := t.watchLine("TIME", "CHANGE", "ADDRESS", "STATUS", "HARDWARE", "BOOKED-UNTIL", "HOSTNAME")
+	if md, err := stream.Header(); err == nil && md != nil && inv.Format != "json" && inv.Format != "yaml" {
+		err := watchLine(inv, "TIME", "CHANGE", "ADDRESS", "STATUS", "HARDWARE", "BOOKED-UNTIL", "HOSTNAME")
 		if err != nil {
 			return err
 		}
@@ -95,50 +97,36 @@ func (t *tool) watch(stream grpc.ServerStreamingClient[adminv1.WatchLeasesRespon
 		if err != nil {
 			return err
 		}
-		if err := t.showChange(resp); err != nil {
+		if err := showChange(inv, resp); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// showOne prints one message of a stream as JSON or YAML, or calls people for table output.
-func (t *tool) showOne(m proto.Message, people func() error) error {
-	switch t.format {
-	case "json":
-		_, err := t.out.Write(append(apijson.Append(nil, m.ProtoReflect()), '\n'))
-		return err
-	case "yaml":
-		if _, err := fmt.Fprintln(t.out, "---"); err != nil {
-			return err
-		}
-		return writeYAML(t.out, fieldsOf(m.ProtoReflect()))
-	}
-	return people()
-}
-
 // showChange prints one change.
-func (t *tool) showChange(resp *adminv1.WatchLeasesResponse) error {
-	return t.showOne(resp, func() error {
+func showChange(inv *invocation.Invocation, resp *adminv1.WatchLeasesResponse) error {
+	return inv.ShowOne(resp, func() error {
 		l := resp.GetLease()
-		status := none
+		status := output.None
 		if l.GetStatus() != adminv1.LeaseStatus_LEASE_STATUS_UNSPECIFIED {
 			status = enumWord(l.GetStatus(), "LEASE_STATUS_")
 		}
-		return t.watchLine(time.Now().Format(time.TimeOnly), enumWord(resp.GetChange(), "LEASE_CHANGE_"),
-			l.GetAddress(), status, hardwareOf(l), leaseUntil(l), orNone(l.GetHostname()))
+		return watchLine(inv, time.Now().Format(time.TimeOnly), enumWord(resp.GetChange(), "LEASE_CHANGE_"),
+			l.GetAddress(), status, hardwareOf(l), output.LeaseUntil(l), output.OrNone(l.GetHostname()))
 	})
 }
 
 // watchLine prints one row. The column widths are fixed, because later rows are not known yet.
-func (t *tool) watchLine(at, change, address, status, hardware, until, hostname string) error {
-	_, err := fmt.Fprintf(t.out, "%-8s  %-7s  %-23s  %-8s  %-17s  %-19s  %s\n", at, change, address, status,
+func watchLine(inv *invocation.Invocation, at, change, address, status, hardware, until, hostname string,
+) error {
+	_, err := fmt.Fprintf(inv.Out, "%-8s  %-7s  %-23s  %-8s  %-17s  %-19s  %s\n", at, change, address, status,
 		hardware, until, hostname)
 	return err
 }
 
 // leaseRenew returns the command that asks clients to renew at once.
-func (t *tool) leaseRenew() *cobra.Command {
+func leaseRenew(inv *invocation.Invocation) *cobra.Command {
 	req := &adminv1.RenewLeasesRequest{}
 	c := &cobra.Command{
 		Use:   "renew [ADDRESS]",
@@ -158,9 +146,9 @@ for each client is one of:
 Ctrl-C stops the command. The exit code is 1 if any result is silent or unsent, or if
 the result for ADDRESS is unable.`,
 		Example: "  dhcpctl lease renew 10.67.1.5\n  dhcpctl lease renew --subnet 10.67.0.0/16 --dry-run",
-		Args:    between(0, "ADDRESS"),
+		Args:    cli.Between(0, "ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			req.Address, req.ValidateOnly = strings.Join(args, ""), t.dryRun
+			req.Address, req.ValidateOnly = strings.Join(args, ""), inv.DryRun
 			given := 0
 			for _, is := range []bool{req.GetAddress() != "", req.GetSubnet() != "", req.GetAll()} {
 				if is {
@@ -168,11 +156,11 @@ the result for ADDRESS is unable.`,
 				}
 			}
 			if given != 1 {
-				return usagef(c, "%s: exactly one of ADDRESS, --subnet and --all is required", c.CommandPath())
+				return cli.Usagef(c, "%s: exactly one of ADDRESS, --subnet and --all is required", c.CommandPath())
 			}
 			ctx, stop := untilStopped(c)
 			defer stop()
-			client, err := t.leases(c)
+			client, err := leaseClient(inv, c)
 			if err != nil {
 				return err
 			}
@@ -180,18 +168,19 @@ the result for ADDRESS is unable.`,
 			if err != nil {
 				return err
 			}
-			return t.renewals(stream, req.GetAddress() != "")
+			return printRenewals(inv, stream, req.GetAddress() != "")
 		},
 	}
 	c.Flags().StringVar(&req.Subnet, "subnet", "", "ask the clients in this subnet or prefix")
 	c.Flags().BoolVar(&req.All, "all", false, "ask all clients")
 	c.Flags().Uint32Var(&req.PerSecond, "per-second", 0,
 		"ask at most this many clients per second, up to 1000 (default 50)")
-	return t.changes(c)
+	return inv.Changes(c)
 }
 
-// renewals prints the result for each client, and then the number of clients with each result.
-func (t *tool) renewals(stream grpc.ServerStreamingClient[adminv1.RenewLeasesResponse], single bool) error {
+// printRenewals prints the result for each client, and then the number of clients with each result.
+func printRenewals(inv *invocation.Invocation,
+	stream grpc.ServerStreamingClient[adminv1.RenewLeasesResponse], single bool) error {
 	counts := make(map[adminv1.RenewalResult]int)
 	for {
 		resp, err := stream.Recv()
@@ -202,10 +191,10 @@ func (t *tool) renewals(stream grpc.ServerStreamingClient[adminv1.RenewLeasesRes
 			return err
 		}
 		counts[resp.GetResult()]++
-		if err := t.showOne(resp, func() error {
+		if err := inv.ShowOne(resp, func() error {
 			l := resp.GetLease()
-			_, err := fmt.Fprintf(t.out, "%-23s  %-7s  %s\n", l.GetAddress(),
-				enumWord(resp.GetResult(), "RENEWAL_RESULT_"), leaseOwner(l))
+			_, err := fmt.Fprintf(inv.Out, "%-23s  %-7s  %s\n", l.GetAddress(),
+				enumWord(resp.GetResult(), "RENEWAL_RESULT_"), output.LeaseOwner(l))
 			return err
 		}); err != nil {
 			return err
@@ -220,11 +209,11 @@ func (t *tool) renewals(stream grpc.ServerStreamingClient[adminv1.RenewLeasesRes
 	if len(parts) == 0 {
 		parts = []string{"no client has such a lease"}
 	}
-	fmt.Fprintln(t.err, strings.Join(parts, ", "))
+	fmt.Fprintln(inv.Err, strings.Join(parts, ", "))
 	unable := single && counts[adminv1.RenewalResult_RENEWAL_RESULT_UNABLE] > 0
 	if unable || counts[adminv1.RenewalResult_RENEWAL_RESULT_SILENT] > 0 ||
 		counts[adminv1.RenewalResult_RENEWAL_RESULT_UNSENT] > 0 {
-		return &doneError{exitRefused}
+		return invocation.Exit(invocation.ExitRefused)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/cmd/dhcpctl/invocation"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -32,8 +33,8 @@ func TestLeaseWatch_LinesAsThingsHappen(t *testing.T) {
 	var errs bytes.Buffer
 	exit := make(chan int)
 	go func() {
-		code := run([]string{"lease", "watch", "--count", "1", "--socket", socket}, terminal{
-			in: strings.NewReader(""), out: in, err: &errs, getenv: func(string) string { return "" },
+		code := run([]string{"lease", "watch", "--count", "1", "--socket", socket}, invocation.Terminal{
+			In: strings.NewReader(""), Out: in, Err: &errs, Getenv: func(string) string { return "" },
 		})
 		_ = in.Close()
 		exit <- code
@@ -46,7 +47,7 @@ func TestLeaseWatch_LinesAsThingsHappen(t *testing.T) {
 	if !lines.Scan() || !strings.Contains(lines.Text(), "added    10.67.1.30               bound     02:67:00:00:00:1e") {
 		t.Errorf("got %q, want the new lease", lines.Text())
 	}
-	if code := <-exit; code != exitDone {
+	if code := <-exit; code != invocation.ExitDone {
 		t.Errorf("exit %d: %s", code, errs.String())
 	}
 	cancel()
@@ -58,9 +59,9 @@ func TestLeaseWatch_LinesAsThingsHappen(t *testing.T) {
 // JSON output has one object per line, for programs that read line by line.
 func TestShowChange_JSON(t *testing.T) {
 	var out bytes.Buffer
-	tool := &tool{terminal: terminal{out: &out}, format: "json"}
+	inv := &invocation.Invocation{Terminal: invocation.Terminal{Out: &out}, Format: "json"}
 	for range 2 {
-		err := tool.showChange(&adminv1.WatchLeasesResponse{
+		err := showChange(inv, &adminv1.WatchLeasesResponse{
 			Change: adminv1.LeaseChange_LEASE_CHANGE_REMOVED, Lease: &adminv1.Lease{Address: "10.67.1.30"},
 		})
 		if err != nil {

@@ -10,6 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -17,95 +20,96 @@ import (
 const zoneKeyLenMax = 1 << 20
 
 // zoneNoun returns the commands for zones on external DNS servers.
-func (t *tool) zoneNoun() *cobra.Command {
-	return noun("zone", "Show and check DNS zones, and set the keys for their updates",
+func zoneNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("zone", "Show and check DNS zones, and set the keys for their updates",
 		`Show and check the zones that the cluster updates on your DNS servers (ddns-zones in the
 configuration), and add the keys that sign the updates. docs/operations/zones.md
 explains how to set up the zones.`,
-		t.zoneList(), t.zoneCheck(),
-		noun("key", "Show, add and delete keys for DNS servers",
+		zoneList(inv), zoneCheck(inv),
+		cli.Noun("key", "Show, add and delete keys for DNS servers",
 			`Show, add and delete the keys that sign zone updates. The keys are stored on all nodes,
 and encrypted in backups. A key's secret is never shown.`,
-			t.zoneKeyList(), t.zoneKeyAdd(), t.zoneKeyDelete()))
+			zoneKeyList(inv), zoneKeyAdd(inv), zoneKeyDelete(inv)))
 }
 
-func (t *tool) zoneList() *cobra.Command {
-	return t.reads(&cobra.Command{
+func zoneList(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use: "list", Short: "List zones",
 		Long:    "List the zones into which names are written, and any problem that prevents updates.",
-		Example: "  dhcpctl zone list", Args: exactly(),
+		Example: "  dhcpctl zone list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
-				&adminv1.ListZonesRequest{Stale: t.stale})
+			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
+				&adminv1.ListZonesRequest{Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error {
-				table := columns{names: []string{"ZONE", "SERVERS", "KEY", "+CONFLICT", "+DHCID", "SINCE", "TROUBLE"}}
+			return inv.Show(resp, func(wide bool) error {
+				table := output.Table{Columns: []string{"ZONE", "SERVERS", "KEY", "+CONFLICT", "+DHCID", "SINCE",
+					"TROUBLE"}}
 				for _, z := range resp.GetZones() {
-					table.add(z.GetName(), strings.Join(z.GetServers(), ", "), orNone(z.GetKey()), z.GetConflict(),
-						yesNo(z.GetDhcid()), orNone(clock(z.GetTroubleTime())), orNone(z.GetTrouble()))
+					table.Add(z.GetName(), strings.Join(z.GetServers(), ", "), output.OrNone(z.GetKey()), z.GetConflict(),
+						yesNo(z.GetDhcid()), output.OrNone(output.Clock(z.GetTroubleTime())), output.OrNone(z.GetTrouble()))
 				}
-				return t.list(&table, wide, "no zones: the configuration has no ddns-zones")
+				return inv.List(&table, wide, "no zones: the configuration has no ddns-zones")
 			})
 		},
 	})
 }
 
-func (t *tool) zoneCheck() *cobra.Command {
+func zoneCheck(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use: "check ZONE", Short: "Check whether names can be written into a zone",
 		Long: `Ask each DNS server of a zone whether it accepts updates that are signed with the
 configured key. The zone is not changed. The exit code is 1 if any server does not
 accept them.`,
-		Example: "  dhcpctl zone check example.org", Args: exactly("ZONE"),
+		Example: "  dhcpctl zone check example.org", Args: cli.Exactly("ZONE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient, adminv1.NameServiceClient.CheckZone,
+			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.CheckZone,
 				&adminv1.CheckZoneRequest{Zone: args[0]})
 			if err != nil {
 				return err
 			}
 			bad := false
-			table := columns{names: []string{"SERVER", "ANSWER"}}
+			table := output.Table{Columns: []string{"SERVER", "ANSWER"}}
 			for _, a := range resp.GetAnswers() {
 				answer := "accepts updates"
 				if !a.GetOk() {
 					bad, answer = true, a.GetText()
 				}
-				table.add(a.GetServer(), answer)
+				table.Add(a.GetServer(), answer)
 			}
-			if err := t.show(resp, func(wide bool) error { return table.print(t.out, wide) }); err != nil || !bad {
+			if err := inv.Show(resp, func(wide bool) error { return table.Print(inv.Out, wide) }); err != nil || !bad {
 				return err
 			}
-			return &doneError{exitRefused}
+			return invocation.Exit(invocation.ExitRefused)
 		},
 	}
 }
 
-func (t *tool) zoneKeyList() *cobra.Command {
-	return t.reads(&cobra.Command{
+func zoneKeyList(inv *invocation.Invocation) *cobra.Command {
+	return inv.Reads(&cobra.Command{
 		Use: "list", Short: "List keys",
 		Long:    "List the keys for DNS servers, and the zones that use each key. Secrets are not shown.",
-		Example: "  dhcpctl zone key list", Args: exactly(),
+		Example: "  dhcpctl zone key list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZoneKeys,
-				&adminv1.ListZoneKeysRequest{Stale: t.stale})
+			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZoneKeys,
+				&adminv1.ListZoneKeysRequest{Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error {
-				table := columns{names: []string{"NAME", "ALGORITHM", "+PRINCIPAL", "+KDC", "ZONES"}}
+			return inv.Show(resp, func(wide bool) error {
+				table := output.Table{Columns: []string{"NAME", "ALGORITHM", "+PRINCIPAL", "+KDC", "ZONES"}}
 				for _, k := range resp.GetKeys() {
-					table.add(k.GetName(), k.GetAlgorithm(), orNone(k.GetPrincipal()), orNone(k.GetKdc()),
-						orNone(strings.Join(k.GetZones(), ", ")))
+					table.Add(k.GetName(), k.GetAlgorithm(), output.OrNone(k.GetPrincipal()), output.OrNone(k.GetKdc()),
+						output.OrNone(strings.Join(k.GetZones(), ", ")))
 				}
-				return t.list(&table, wide, "no keys")
+				return inv.List(&table, wide, "no keys")
 			})
 		},
 	})
 }
 
-func (t *tool) zoneKeyAdd() *cobra.Command {
+func zoneKeyAdd(inv *invocation.Invocation) *cobra.Command {
 	var keytab string
 	key := &adminv1.ZoneKey{}
 	c := &cobra.Command{
@@ -118,47 +122,48 @@ For Active Directory, give the cluster's account, the account's keytab and a dom
 controller.`,
 		Example: "  tsig-keygen port67 > port67.key\n  dhcpctl zone key add port67 < port67.key\n" +
 			"  dhcpctl zone key add ad --principal port67@AD.EXAMPLE.ORG --keytab port67.keytab --kdc 10.67.0.10",
-		Args: exactly("NAME"),
+		Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			req := &adminv1.PutZoneKeyRequest{Key: key, ValidateOnly: t.dryRun}
+			req := &adminv1.PutZoneKeyRequest{Key: key, ValidateOnly: inv.DryRun}
 			key.Name = strings.ToLower(strings.TrimSuffix(args[0], "."))
 			gss := keytab != "" || key.GetPrincipal() != "" || key.GetKdc() != ""
 			if gss && (keytab == "" || key.GetPrincipal() == "" || key.GetKdc() == "") {
-				return usagef(c, "--principal, --keytab and --kdc: give all three for Active Directory, or none")
+				return cli.Usagef(c, "--principal, --keytab and --kdc: give all three for Active Directory, or none")
 			}
 			var err error
 			if gss {
 				key.Algorithm = "gss-tsig"
 				req.Secret, err = os.ReadFile(keytab)
 			} else {
-				key.Algorithm, req.Secret, err = t.readZoneKey(c, key.GetName())
+				key.Algorithm, req.Secret, err = readZoneKey(inv, c, key.GetName())
 			}
 			if err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient,
 				adminv1.NameServiceClient.PutZoneKey, req)
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "key %s (%s)", resp.GetKey().GetName(), resp.GetKey().GetAlgorithm())
+			return inv.Report(resp, "key %s (%s)", resp.GetKey().GetName(), resp.GetKey().GetAlgorithm())
 		},
 	}
 	c.Flags().StringVar(&key.Principal, "principal", "",
 		"account of the cluster in Active Directory, with its realm")
 	c.Flags().StringVar(&keytab, "keytab", "", "keytab file of the Active Directory account")
 	c.Flags().StringVar(&key.Kdc, "kdc", "", "address of a domain controller (KDC)")
-	c.ValidArgsFunction = t.completeWith(t.zoneKeyNames)
-	return t.changes(c)
+	c.ValidArgsFunction = completeWith(inv, zoneKeyNames)
+	return inv.Changes(c)
 }
 
 // readZoneKey reads the named key from standard input.
-func (t *tool) readZoneKey(c *cobra.Command, name string) (algorithm string, secret []byte, err error) {
-	if t.interactive {
-		return "", nil, usagef(c, "%s: give the file with the key: %s %s < FILE", c.CommandPath(), c.CommandPath(),
-			name)
+func readZoneKey(inv *invocation.Invocation, c *cobra.Command, name string,
+) (algorithm string, secret []byte, err error) {
+	if inv.Interactive {
+		return "", nil, cli.Usagef(c, "%s: give the file with the key: %s %s < FILE", c.CommandPath(),
+			c.CommandPath(), name)
 	}
-	src, err := io.ReadAll(io.LimitReader(t.in, zoneKeyLenMax))
+	src, err := io.ReadAll(io.LimitReader(inv.In, zoneKeyLenMax))
 	if err != nil {
 		return "", nil, err
 	}
@@ -199,26 +204,26 @@ func parseZoneKey(src, name string) (algorithm string, secret []byte, err error)
 	}
 	if len(others) > 0 {
 		return "", nil, fmt.Errorf("no key %s in the file, which has %s: use the name by which the DNS server "+
-			"knows the key", name, joinList(others))
+			"knows the key", name, output.Join(others))
 	}
 	return "", nil, fmt.Errorf("no key in the file: create one with tsig-keygen %s > %s.key", name, name)
 }
 
-func (t *tool) zoneKeyDelete() *cobra.Command {
-	c := t.changes(&cobra.Command{
+func zoneKeyDelete(inv *invocation.Invocation) *cobra.Command {
+	c := inv.Changes(&cobra.Command{
 		Use: "delete NAME", Short: "Delete a key",
 		Long:    "Delete a key that no zone of the configuration uses.",
-		Example: "  dhcpctl zone key delete port67", Args: exactly("NAME"),
+		Example: "  dhcpctl zone key delete port67", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient,
+			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient,
 				adminv1.NameServiceClient.DeleteZoneKey,
-				&adminv1.DeleteZoneKeyRequest{Name: args[0], ValidateOnly: t.dryRun})
+				&adminv1.DeleteZoneKeyRequest{Name: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "key %s deleted", resp.GetKey().GetName())
+			return inv.Report(resp, "key %s deleted", resp.GetKey().GetName())
 		},
 	})
-	c.ValidArgsFunction = t.completeWith(t.zoneKeyNames)
+	c.ValidArgsFunction = completeWith(inv, zoneKeyNames)
 	return c
 }

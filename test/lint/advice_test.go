@@ -133,8 +133,8 @@ func messages(file *ast.File, f func(string)) {
 			key, ok := n.Key.(*ast.Ident)
 			return !ok || !slices.Contains([]string{"Use", "Short", "Long", "Example"}, key.Name)
 		case *ast.CallExpr:
-			name, ok := n.Fun.(*ast.Ident)
-			return !ok || name.Name != "noun"
+			name, ok := n.Fun.(*ast.SelectorExpr)
+			return !ok || name.Sel.Name != "Noun"
 		case *ast.BinaryExpr, *ast.BasicLit:
 			f(concatenated(n))
 			return false

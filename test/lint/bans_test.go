@@ -33,18 +33,18 @@ var bans = []ban{
 	{"server/admin/...", "server/listen", "the API does not touch sockets"},
 	// dhcpctl may import cluster/logcodec, because it verifies backups without a node, and backups contain log
 	// entries.
-	{"cmd/dhcpctl", "cluster", seenFromOutside},
-	{"cmd/dhcpctl", "cluster/journal", seenFromOutside},
-	{"cmd/dhcpctl", "cluster/trust", seenFromOutside},
+	{"cmd/dhcpctl/...", "cluster", seenFromOutside},
+	{"cmd/dhcpctl/...", "cluster/journal", seenFromOutside},
+	{"cmd/dhcpctl/...", "cluster/trust", seenFromOutside},
 	// dhcpctl may import server/dhcp/classify, because it validates expressions without a node.
-	{"cmd/dhcpctl", "server", seenFromOutside},
-	{"cmd/dhcpctl", "server/admin", seenFromOutside},
-	{"cmd/dhcpctl", "server/admin/api", seenFromOutside},
-	{"cmd/dhcpctl", "server/listen", seenFromOutside},
-	{"cmd/dhcpctl", "server/metrics", seenFromOutside},
-	{"cmd/dhcpctl", "server/rarp", seenFromOutside},
-	{"cmd/dhcpctl", "server/dhcp4", notItself},
-	{"cmd/dhcpctl", "server/dhcp4/wire4", notItself},
+	{"cmd/dhcpctl/...", "server", seenFromOutside},
+	{"cmd/dhcpctl/...", "server/admin", seenFromOutside},
+	{"cmd/dhcpctl/...", "server/admin/api", seenFromOutside},
+	{"cmd/dhcpctl/...", "server/listen", seenFromOutside},
+	{"cmd/dhcpctl/...", "server/metrics", seenFromOutside},
+	{"cmd/dhcpctl/...", "server/rarp", seenFromOutside},
+	{"cmd/dhcpctl/...", "server/dhcp4", notItself},
+	{"cmd/dhcpctl/...", "server/dhcp4/wire4", notItself},
 	{"ops/load", "cluster/...", "the load generator sees the cluster as its clients do"},
 	{"ops/load", "server/...", notItself},
 	{"ops/load", "storage/...", notItself},
@@ -59,7 +59,11 @@ var bans = []ban{
 
 // passages lists the packages through which a package may reach what it must not import otherwise. A rehearsal
 // has to run the real server without a node.
-var passages = map[string][]string{"cmd/dhcpctl": {"ops/rehearse", "server/rehearsal/expectation", "server/rehearsal"}}
+var passages = map[string][]string{
+	"cmd/dhcpctl":              {"ops/rehearse", "server/rehearsal/expectation", "server/rehearsal"},
+	"cmd/dhcpctl/configchange": {"server/rehearsal"},
+	"cmd/dhcpctl/migrate":      {"ops/rehearse", "server/rehearsal/expectation", "server/rehearsal"},
+}
 
 // reachable lists the packages that may be reached through a passage. All other bans also hold behind a passage.
 var reachable = []string{"server", "server/dhcp4", "server/dhcp4/wire4", "server/rarp"}

@@ -1,0 +1,392 @@
+// Package migrate has the commands of dhcpctl for a move from another DHCP server: import copies its
+// configuration and leases, sync follows its files, and rehearse compares its answers with ours.
+//
+// This package is a shell.
+package migrate
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
+	"port67/ops/importer"
+	"port67/ops/importer/dnsmasq"
+	"port67/ops/importer/isc"
+	"port67/ops/importer/kea"
+	"port67/ops/importer/microsoft"
+	"port67/ops/importer/syncguard"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/dhcp/classify"
+	"port67/storage/config"
+)
+
+const (
+	// importPage is the number of leases that are sent in one call.
+	importPage = 500
+	// reservationPage is the number of reservations that are requested in one call.
+	reservationPage = 5000
+	// importCalls is the number of concurrent calls. A node prepares some calls while it commits the others.
+	importCalls = 4
+	// clockError is the maximum time by which the clock of the host that wrote a lease file may be ahead of the
+	// local clock.
+	clockError = time.Minute
+)
+
+// ImportNoun returns the commands that import from other servers. importCSV is the verb for spreadsheets,
+// which belongs with the reservations and their sources.
+func ImportNoun(inv *invocation.Invocation, importCSV *cobra.Command) *cobra.Command {
+	return cli.Noun("import", "Import from another DHCP server or a spreadsheet",
+		`Import the configuration, reservations and leases of another DHCP server, or
+reservations from a spreadsheet. docs/operations contains a guide for each server,
+including the steps for the switchover.`,
+		importKea(inv), importISC(inv),
+		importMicrosoft(inv), importDnsmasq(inv), importCSV)
+}
+
+// importJob holds the inputs, options and results of one import.
+type importJob struct {
+	edit    configchange.Flags
+	server  string // name of the old server, for messages
+	command string // name of the subcommand of import
+	// translate converts a configuration file of the old server. readLeases adds the leases from a lease file.
+	translate  func(name string, src []byte) (*kea.Imported, error)
+	readLeases func(name string, to *kea.Leases) error
+	host       syncguard.Host // provides the files, folders and names to which the configuration refers
+
+	config, out string
+	// devices is the CSV file to which reservations are written, or empty if they become part of the
+	// configuration. records are the reservations for that file.
+	devices            string
+	records            []*adminv1.Reservation
+	beside             []string // configuration files of the old server's other daemons
+	leases             []string
+	apply, strict, all bool
+	duids              []string // files with the DUID of the old server
+	hosts              []string // lease files of which only the hosts are imported
+	resolve, local     bool
+	stableNames        bool // see isc.Sources
+	refusesEmpty       bool // an empty input file is taken for one that is being written
+	// at is the time at which lease files are read, if that is not the present.
+	at time.Time
+
+	report  importer.Report
+	made    *config.Config // the converted configuration
+	source  string         // the text of made
+	nothing error          // why made would assign no addresses; nil if it would assign some
+	takes   uint64         // number of leases that were imported, or would be
+}
+
+// now returns the time at which lease files are read, in seconds since 1970.
+func (k *importJob) now() int64 {
+	if k.at.IsZero() {
+		return time.Now().Unix()
+	}
+	return k.at.Unix()
+}
+
+// readSources returns all configuration files, beginning with the given one, and the files with DUIDs.
+func (k *importJob) readSources(name string, src []byte) (files, duids []kea.File, err error) {
+	all := []kea.File{{Name: name, Text: src}}
+	for _, file := range slices.Concat(k.beside, k.duids) {
+		text, err := k.readInput(file)
+		if err != nil {
+			return nil, nil, err
+		}
+		all = append(all, kea.File{Name: file, Text: text})
+	}
+	n := 1 + len(k.beside)
+	return all[:n:n], all[n:], nil
+}
+
+// thisHost returns the access to the files and the resolver of this machine.
+func thisHost() syncguard.Host {
+	return syncguard.Host{Open: os.ReadFile, List: filesIn, Lookup: lookup}
+}
+
+// keaJob returns an import from Kea.
+func keaJob() *importJob {
+	k := &importJob{server: "Kea", command: "kea", readLeases: readMemfile, host: thisHost()}
+	k.translate = func(name string, src []byte) (*kea.Imported, error) {
+		files, duids, err := k.readSources(name, src)
+		if err != nil {
+			return nil, err
+		}
+		from := kea.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open}
+		return kea.ImportFrom(from, classify.Accept)
+	}
+	return k
+}
+
+// importKea returns the command that imports from Kea.
+func importKea(inv *invocation.Invocation) *cobra.Command {
+	k := keaJob()
+	c := importCommand(inv, k, &cobra.Command{
+		Use:   "kea [FILE] [FILE] [FILE]",
+		Short: "Import from Kea",
+		Long: `Convert a Kea configuration. FILE is the configuration file of kea-dhcp4 or kea-dhcp6.
+If you run both servers, give both files, because the cluster has one configuration for
+IPv4 and IPv6, and --apply replaces the whole configuration. If Kea updates the DNS,
+also give the configuration file of kea-dhcp-ddns.
+
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy. If a class cannot be imported, the pools that
+depend on it are left out, so that their addresses do not go to the wrong clients.
+
+--leases imports the leases, so that clients keep their addresses. Stop Kea first. Give
+the lease file of Kea's memfile backend; its cleanup files (.completed, .2, .1) are also
+read. Apply the configuration first, or in the same command with --apply. You can repeat
+the import.
+
+DHCPv6 clients renew with the server whose DUID they know. --server-duid imports Kea's
+DUID, so that the cluster answers these renewals. Otherwise the clients get no answer
+until they rebind.`,
+		Example: `  dhcpctl import kea /etc/kea/kea-dhcp4.conf --out dhcp.yaml
+  dhcpctl import kea /etc/kea/kea-dhcp4.conf --apply --leases /var/lib/kea/kea-leases4.csv
+  dhcpctl import kea --leases /var/lib/kea/kea-leases4.csv
+  dhcpctl import kea /etc/kea/kea-dhcp4.conf /etc/kea/kea-dhcp6.conf --out dhcp.yaml \
+    --server-duid /var/lib/kea/kea-dhcp6-serverid`,
+	})
+	c.Args = cli.Between(0, "FILE", "FILE", "FILE")
+	k.keaFlags(c.Flags())
+	return c
+}
+
+func (k *importJob) keaFlags(f *pflag.FlagSet) {
+	f.StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of kea-dhcp6 from this file, "+
+		kea.ServerDUIDFile+"; for a failover pair give the flag twice, with the file of each server")
+}
+
+// iscJob returns an import from ISC dhcpd.
+func iscJob() *importJob {
+	k := &importJob{server: "ISC dhcpd", command: "isc", readLeases: readISCLeases, host: thisHost()}
+	k.translate = func(name string, src []byte) (*kea.Imported, error) {
+		files, duids, err := k.readSources(name, src)
+		if err != nil {
+			return nil, err
+		}
+		from := isc.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open, Leases: make(map[string][]byte)}
+		from.StableNames = k.stableNames
+		if k.resolve {
+			from.Lookup = k.host.Lookup
+		}
+		for _, file := range slices.Concat(k.leases, k.hosts) {
+			kept, err := k.readInput(file)
+			if err != nil {
+				return nil, err
+			}
+			if len(kept) > 0 { // A new dhcpd has an empty file.
+				from.Leases[file] = kept
+			}
+		}
+		return isc.ImportFrom(from, classify.Accept)
+	}
+	return k
+}
+
+// importISC returns the command that imports from ISC dhcpd.
+func importISC(inv *invocation.Invocation) *cobra.Command {
+	k := iscJob()
+	c := importCommand(inv, k, &cobra.Command{
+		Use:   "isc [FILE] [FILE]",
+		Short: "Import from ISC dhcpd",
+		Long: `Convert an ISC dhcpd configuration. FILE is the configuration file of dhcpd. If a second
+dhcpd runs for DHCPv6, also give its file, because the cluster has one configuration for
+IPv4 and IPv6, and --apply replaces the whole configuration.
+
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy. If Port67 cannot identify the clients of a
+pool, the pool is left out, so that its addresses do not go to the wrong clients.
+
+By default, host names that are used instead of addresses are left out. With --resolve,
+they are looked up once, during the import. Hosts that dhcpd stores in its lease file
+become reservations if you add --hosts or --leases to FILE.
+
+--leases imports the leases, so that clients keep their addresses. Stop dhcpd first.
+Apply the configuration first, or in the same command with --apply. You can repeat the
+import.
+
+DHCPv6 clients renew with the server whose DUID they know. --server-duid imports dhcpd's
+DUID, so that the cluster answers these renewals. Otherwise the clients get no answer
+until they rebind.`,
+		Example: `  dhcpctl import isc /etc/dhcp/dhcpd.conf --out dhcp.yaml
+  dhcpctl import isc /etc/dhcp/dhcpd.conf /etc/dhcp/dhcpd6.conf --out dhcp.yaml \
+    --server-duid /var/lib/dhcp/dhcpd6.leases
+  dhcpctl import isc /etc/dhcp/dhcpd.conf --apply --leases /var/lib/dhcp/dhcpd.leases
+  dhcpctl import isc --leases /var/lib/dhcp/dhcpd.leases`,
+	})
+	c.Args = cli.Between(0, "FILE", "FILE")
+	k.iscFlags(c.Flags())
+	return c
+}
+
+func (k *importJob) iscFlags(f *pflag.FlagSet) {
+	f.StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of dhcpd -6 from its lease file")
+	f.StringArrayVar(&k.hosts, "hosts", nil, "import the hosts from this lease file, but not its leases")
+	f.BoolVar(&k.resolve, "resolve", false, "look up host names that are used instead of addresses")
+}
+
+// readISCLeases reads a lease file of dhcpd record by record.
+func readISCLeases(name string, to *kea.Leases) error {
+	f, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close() // The file is only read.
+	return isc.ReadLeasesFrom(name, f, to)
+}
+
+// lookup resolves a name on this host, and returns its addresses in sorted order.
+func lookup(name string) ([]netip.Addr, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), invocation.WaitDefault)
+	defer cancel()
+	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
+	for i := range found {
+		found[i] = found[i].Unmap()
+	}
+	slices.SortFunc(found, netip.Addr.Compare)
+	return slices.Compact(found), err
+}
+
+// microsoftJob returns an import from a Windows DHCP server.
+func microsoftJob() *importJob {
+	k := new(importJob)
+	*k = importJob{
+		server: "Windows", command: "microsoft",
+		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
+			return microsoft.ReadLeases(name, src, k.now(), to)
+		}),
+		translate: func(name string, src []byte) (*kea.Imported, error) {
+			return microsoft.Import(name, src, classify.Accept)
+		},
+	}
+	return k
+}
+
+// importMicrosoft returns the command that imports from a Windows DHCP server.
+func importMicrosoft(inv *invocation.Invocation) *cobra.Command {
+	k := microsoftJob()
+	c := importCommand(inv, k, &cobra.Command{
+		Use:   "microsoft [FILE]",
+		Short: "Import from Windows DHCP Server",
+		Long: `Convert the configuration of a Windows DHCP server. FILE is the export that you create
+on that server with the PowerShell command Export-DhcpServer -File dhcp.xml.
+
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy.
+
+--reservations writes the reservations to a CSV file, with their names and descriptions.
+Import that file with dhcpctl import csv, after the configuration and before the leases.
+Without this flag, the reservations become part of the configuration, which keeps their
+host names but not their descriptions.
+
+--leases imports the leases, so that clients keep their addresses. First stop the
+Windows server from answering; docs/operations/migrate-windows.md explains how to do
+this and how to export the leases. Apply the configuration first, or in the same command
+with --apply. You can repeat the import.`,
+		Example: `  dhcpctl import microsoft dhcp.xml --out dhcp.yaml --reservations devices.csv
+  dhcpctl import microsoft dhcp.xml --apply --leases leases.csv
+  dhcpctl import microsoft --leases leases.csv`,
+	})
+	c.Flags().StringVar(&k.devices, "reservations", "", "write the reservations to this new CSV file instead "+
+		"of into the configuration")
+	return c
+}
+
+// dnsmasqJob returns an import from dnsmasq.
+func dnsmasqJob() *importJob {
+	k := new(importJob)
+	*k = importJob{
+		server: "dnsmasq", command: "dnsmasq", host: thisHost(),
+		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
+			return dnsmasq.ReadLeases(name, src, k.now(), to)
+		}),
+		translate: func(name string, src []byte) (*kea.Imported, error) {
+			from := dnsmasq.Sources{Open: k.host.Open, List: k.host.List}
+			if k.local {
+				if err := addInterfaces(&from); err != nil {
+					return nil, err
+				}
+			}
+			return dnsmasq.Import(name, src, from, classify.Accept)
+		},
+	}
+	return k
+}
+
+// addInterfaces adds the interfaces of this host and their addresses.
+func addInterfaces(to *dnsmasq.Sources) error {
+	list, err := net.Interfaces()
+	if err != nil {
+		return err
+	}
+	for _, i := range list {
+		addrs, err := i.Addrs()
+		if err != nil {
+			return err
+		}
+		own := dnsmasq.Interface{Name: i.Name, Addrs: humanize.Each(addrs, net.Addr.String)}
+		to.Interfaces, to.Addrs = append(to.Interfaces, own), append(to.Addrs, own.Addrs...)
+	}
+	return nil
+}
+
+// importDnsmasq returns the command that imports from dnsmasq.
+func importDnsmasq(inv *invocation.Invocation) *cobra.Command {
+	k := dnsmasqJob()
+	c := importCommand(inv, k, &cobra.Command{
+		Use:   "dnsmasq [FILE]",
+		Short: "Import from dnsmasq",
+		Long: `Convert a dnsmasq configuration. FILE is the configuration file of dnsmasq; the files
+that it includes are also read. The settings of dnsmasq's own DNS server are not
+imported. With enable-tftp, the nodes become the boot servers (next-server: node),
+unless dnsmasq selects the files by machine, interface or owner.
+
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy.
+
+By default dnsmasq gives clients its own address as router and DNS server, and reads
+netmasks from its interfaces. To import these values, run the command with --local on
+the dnsmasq host. Otherwise add them to the result yourself.
+
+--leases imports the leases, so that clients keep their addresses. Before you import the
+leases, remove all dhcp-range lines from the dnsmasq configuration and restart dnsmasq.
+Apply the configuration first, or in the same command with --apply. You can repeat the
+import.`,
+		Example: `  dhcpctl import dnsmasq /etc/dnsmasq.conf --local --out dhcp.yaml
+  dhcpctl import dnsmasq /etc/dnsmasq.conf --local --apply --leases /var/lib/misc/dnsmasq.leases
+  dhcpctl import dnsmasq --leases /var/lib/misc/dnsmasq.leases`,
+	})
+	k.dnsmasqFlags(c.Flags())
+	return c
+}
+
+func (k *importJob) dnsmasqFlags(f *pflag.FlagSet) {
+	f.BoolVar(&k.local, "local", false,
+		"read addresses and netmasks from this host, which must be the dnsmasq host")
+}
+
+// filesIn returns the names of the files in a folder.
+func filesIn(dir string) ([]string, error) {
+	entries, err := os.ReadDir(dir)
+	var out []string
+	for _, e := range entries {
+		if !e.IsDir() {
+			out = append(out, e.Name())
+		}
+	}
+	return out, err
+}

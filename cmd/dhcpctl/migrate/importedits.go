@@ -1,0 +1,162 @@
+package migrate
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
+	"port67/storage/configfile"
+)
+
+// This file finds the edits that an import would undo. The cluster takes the account's last file for the base
+// of an import, but the operator may have edited that file (design/configuration.md#concurrent-edits).
+
+// checksumBegins is the start of the line of an imported text that has its checksum.
+const checksumBegins = "# Checksum, by which the next import notices edits: "
+
+// checksumOf returns the checksum of a configuration text without its comments and empty lines.
+func checksumOf(source string) string {
+	sum := sha256.New()
+	for line := range strings.Lines(source) {
+		line, _, _ = strings.Cut(line, "  #")
+		if bare := strings.TrimSpace(line); bare != "" && bare[0] != '#' {
+			fmt.Fprintln(sum, strings.TrimRight(line, " \t\r\n"))
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:8])
+}
+
+// statedChecksum returns the checksum that an import has written into a text, or "" if the text has none.
+func statedChecksum(source string) string {
+	_, rest, _ := strings.Cut(source, checksumBegins)
+	line, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(line)
+}
+
+// isUneditedImport reports whether a text is as an import has written it. Release 1.0.0 has written no
+// checksum, so its texts count as edited only if no import could have written them.
+func isUneditedImport(source string) bool {
+	if stated := statedChecksum(source); stated != "" {
+		return stated == checksumOf(source) || stated == checksumOf(withoutKept(source))
+	}
+	if !strings.Contains(source, configfile.ImportedBegins) || strings.Contains(source, " service-address:") {
+		return false
+	}
+	c, _ := configfile.Decode("", []byte(source))
+	if c == nil {
+		return false
+	}
+	written, err := configfile.Encode(c)
+	sum := func(text string) string { return checksumOf(resorted.ReplaceAllString(text, "")) }
+	return err == nil && sum(string(written)) == sum(source)
+}
+
+// withoutKept returns a text in the importer's layout without the reservations that a node has inserted
+// because commands have added them. It returns the text itself if it has no such reservation.
+func withoutKept(source string) string {
+	if !strings.Contains(source, "keep:") {
+		return source
+	}
+	c, _ := configfile.Decode("", []byte(source))
+	if c == nil {
+		return source
+	}
+	isKept := func(r config.Reservation) bool { return r.Keep }
+	c.Reservations = slices.DeleteFunc(c.Reservations, isKept)
+	for i := range c.Subnets {
+		c.Subnets[i].Reservations = slices.DeleteFunc(c.Subnets[i].Reservations, isKept)
+	}
+	written, err := configfile.Encode(c)
+	if err != nil {
+		return source
+	}
+	return string(written)
+}
+
+// resorted matches the lists whose order changes when a text is decoded.
+var resorted = regexp.MustCompile(`(always|never)-send6?: \[.*?\]`)
+
+// addUndoneEdits adds the changes that may undo edits of an imported file to d, the preview of the import of
+// source.
+func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, source string,
+	d *adminv1.DiffConfigResponse) error {
+	if len(d.GetChanges()) == 0 {
+		return nil
+	}
+	var current *adminv1.Revision
+	for _, revision := range slices.Compact([]uint64{cmp.Or(d.GetBaseRevision(), d.Revision), d.Revision}) {
+		if revision == 0 { // The cluster has no configuration yet.
+			return nil
+		}
+		resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
+			adminv1.ConfigServiceClient.GetConfig, &adminv1.GetConfigRequest{Revision: revision})
+		if err != nil {
+			return err
+		}
+		current = resp.GetRevision()
+		if isUneditedImport(current.GetSource()) { // The cluster has listed all later edits.
+			return nil
+		}
+	}
+	repeated, err := hasImported(inv, c)
+	if err != nil || !repeated {
+		return err
+	}
+	undone := undoneEdits(current, source, d)
+	if len(undone) > 0 {
+		fmt.Fprintln(inv.Err, "the active configuration has edits that an import replaces; to keep them and "+
+			"import only the leases, use --leases without FILE and --apply")
+	}
+	d.Overwritten = append(d.Overwritten, undone...)
+	return nil
+}
+
+// hasImported reports whether any stored revision is from an import. The current text may not show that,
+// because tools that edit YAML drop its comments.
+func hasImported(inv *invocation.Invocation, c *cobra.Command) (bool, error) {
+	history, err := listRevisions(inv, c)
+	if err != nil {
+		return false, err
+	}
+	for _, listed := range history {
+		stored, err := configchange.Revision(inv, c, listed.GetRevision())
+		if err != nil {
+			return false, err
+		}
+		text := stored.GetSource()
+		if statedChecksum(text) != "" || strings.Contains(text, configfile.ImportedBegins) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// undoneEdits returns the changes of d that may undo an edit in the current revision, unless d lists them
+// already. The text before the edits is unknown, so they include the changes of the old server's files.
+func undoneEdits(current *adminv1.Revision, source string, d *adminv1.DiffConfigResponse,
+) (out []*adminv1.Overwritten) {
+	stated := statedChecksum(current.GetSource())
+	sameFiles := stated == statedChecksum(source)
+	listed := make(map[string]bool)
+	for _, o := range d.GetOverwritten() {
+		listed[o.GetPath()] = true
+	}
+	for _, change := range d.GetChanges() {
+		isNew := change.GetKind() == string(config.Added) && !sameFiles &&
+			strings.Contains(change.GetPath(), string(config.StepReservation))
+		if !isNew && !listed[change.GetPath()] {
+			out = append(out, &adminv1.Overwritten{Kind: change.Kind, Path: change.Path, Text: change.Text})
+		}
+	}
+	return out
+}

@@ -1,0 +1,485 @@
+package migrate
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
+	"port67/internal/textfile"
+	"port67/ops/importer"
+	"port67/ops/importer/isc"
+	"port67/ops/importer/kea"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/devicetable"
+	"port67/storage/config"
+	"port67/storage/configfile"
+)
+
+// importCommand sets up c as an import command for k, with the flags that all imports share.
+func importCommand(inv *invocation.Invocation, k *importJob, c *cobra.Command) *cobra.Command {
+	c.Args = cli.Between(0, "FILE")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			k.config = args[0]
+		}
+		if len(args) > 1 {
+			k.beside = args[1:]
+		}
+		return runImport(inv, c, k)
+	}
+	f := c.Flags()
+	f.StringArrayVar(&k.leases, "leases", nil, "import the leases of "+k.server+" from this file; "+
+		"for a failover pair give the flag twice, with the file of each server")
+	f.StringVar(&k.out, "out", "", "write the configuration to this new file")
+	f.BoolVar(&k.apply, "apply", false, "apply the configuration to the cluster")
+	f.BoolVar(&k.strict, "strict", false,
+		"fail if anything cannot be imported; change nothing if the files cannot be fully converted")
+	f.BoolVar(&k.all, "all", false, "also report what was imported without changes")
+	k.edit.AddTo(f)
+	return inv.Asks(c)
+}
+
+// importGarbage is the percentage by which the heap may grow between garbage collections during an import. It
+// is below Go's default, because an import holds all leases in memory.
+const importGarbage = 40
+
+// runImport runs the import, and prints the report.
+func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error {
+	if k.config == "" && len(k.leases) == 0 {
+		return cli.Usagef(c, "%s: FILE or --leases is required", c.CommandPath())
+	}
+	if k.config == "" && (k.apply || k.out+k.devices != "") {
+		return cli.Usagef(c, "%s: --apply, --out and --reservations require FILE", c.CommandPath())
+	}
+	if k.config == "" && len(k.hosts) > 0 {
+		return cli.Usagef(c, "%s: --hosts requires FILE", c.CommandPath())
+	}
+	if inv.OwnsProcess {
+		defer debug.SetGCPercent(debug.SetGCPercent(importGarbage))
+	}
+	var leases kea.Leases
+	if err := k.read(&leases); err != nil {
+		return err
+	}
+	if k.config == "" && k.command == "isc" {
+		if err := reportLostHosts(inv, c, k); err != nil {
+			return err
+		}
+	}
+	refused := k.strict && k.report.Count(importer.Omitted) > 0
+	if !refused && k.nothing == nil {
+		if err := applyImport(inv, c, k, &leases); err != nil {
+			return err
+		}
+	}
+	if err := reportImport(inv, k); err != nil {
+		return err
+	}
+	if k.nothing != nil {
+		return k.nothing
+	}
+	if refused {
+		fmt.Fprintln(inv.Err, "nothing was written or applied (--strict)")
+	}
+	if k.strict && k.report.Count(importer.Omitted) > 0 {
+		return invocation.Exit(invocation.ExitRefused)
+	}
+	return nil
+}
+
+// read reads the configuration and the leases.
+func (k *importJob) read(leases *kea.Leases) error {
+	if k.config != "" {
+		if err := k.readConfig(); err != nil {
+			return err
+		}
+	}
+	if err := k.readLeaseFiles(leases); err != nil {
+		return err
+	}
+	k.report.Add(&leases.Report)
+	for _, e := range leases.Report.Entries {
+		if e.Verdict == importer.Omitted {
+			k.report.Had(importer.Lease, importer.Place{File: e.File, Line: e.Line}, false)
+		}
+	}
+	if ahead := time.Until(time.Unix(leases.LastHeard(), 0)); ahead > clockError {
+		return fmt.Errorf("%s: a client was last served %s in the future: the clock of the host that wrote the "+
+			"file is ahead of this host's clock, so the leases would expire too early or too late; correct this "+
+			"host's clock",
+			strings.Join(k.leases, ", "), output.ShortSpan(ahead.Truncate(time.Second)))
+	}
+	return nil
+}
+
+// readLeaseFiles reads the leases of all servers.
+func (k *importJob) readLeaseFiles(leases *kea.Leases) error {
+	for _, name := range k.leases {
+		if err := k.readLeases(name, leases); err != nil {
+			return err
+		}
+		if len(k.leases) > 1 {
+			leases.Another(k.now())
+		}
+	}
+	return nil
+}
+
+// readConfig converts the configuration file, and renders the result.
+func (k *importJob) readConfig() error {
+	if err := k.convertConfig(); err != nil {
+		return err
+	}
+	return k.write()
+}
+
+// readInput reads a file that the command line names for the conversion.
+func (k *importJob) readInput(name string) ([]byte, error) {
+	b, err := os.ReadFile(name)
+	if err == nil && k.refusesEmpty && len(bytes.TrimSpace(b)) == 0 {
+		return nil, fmt.Errorf("%s:1: the file is empty: let the provisioning system write it again", name)
+	}
+	return b, err
+}
+
+// convertConfig converts the configuration file. If the file belongs to a different kind of server, the error
+// names that server.
+func (k *importJob) convertConfig() error {
+	b, err := k.readInput(k.config)
+	if err != nil {
+		return err
+	}
+	in, err := k.translate(k.config, b)
+	if err != nil {
+		if whose := k.wrongServerHint(b); whose != "" {
+			return fmt.Errorf("%s: %s (%w)", k.config, whose, err)
+		}
+		return err
+	}
+	checkBootFolder(in)
+	k.report = in.Report
+	if k.nothing = checkNotEmpty(k.config, in.Config, &k.report); k.nothing != nil {
+		if whose := k.wrongServerHint(b); whose != "" {
+			k.nothing = fmt.Errorf("%s: %s", k.config, whose)
+		}
+	}
+	if k.devices != "" {
+		k.records = devicetable.Take(in.Config, in.Reserved)
+	}
+	k.made = in.Config
+	return nil
+}
+
+// write renders the converted configuration as text.
+func (k *importJob) write() error {
+	source, err := configfile.Encode(k.made)
+	if err != nil {
+		return err
+	}
+	files := filepath.Base(k.config)
+	for _, file := range k.beside {
+		files += " and " + filepath.Base(file)
+	}
+	body := k.report.Annotate(string(source))
+	k.source = fmt.Sprintf("%s%s from %s. Its report lists what was changed or not imported.\n%s%s\n%s",
+		configfile.ImportedBegins, k.command, files, checksumBegins, checksumOf(body), body)
+	return k.checkLength()
+}
+
+// checkLength returns an error if the nodes would not accept a text as long as k.source.
+func (k *importJob) checkLength() error {
+	if len(k.source) > configfile.SourceLenMax {
+		return fmt.Errorf("%s: the converted configuration has %d bytes, and the limit is %d: split it", k.config,
+			len(k.source), configfile.SourceLenMax)
+	}
+	return nil
+}
+
+// wrongServerHint returns a message if the file is the configuration of a different server, with the command
+// to use instead. It returns "" if the file may belong to the server that the user named.
+func (k *importJob) wrongServerHint(file []byte) string {
+	product, command := configfile.Recognize(textfile.Lenient(file))
+	if command != "" && command != k.command {
+		return "a configuration of " + product + ": import it with dhcpctl import " + command + " FILE"
+	}
+	if c, problems := configfile.Decode(k.config, file); len(problems) == 0 && len(c.Subnets) > 0 {
+		return "this is already a Port67 configuration: apply it with dhcpctl config apply FILE"
+	}
+	return ""
+}
+
+// readWholeFile returns a readLeases function that reads the whole file into memory.
+func readWholeFile(read func(name string, src []byte, to *kea.Leases) error) func(string, *kea.Leases) error {
+	return func(name string, to *kea.Leases) error {
+		src, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		return read(name, src, to)
+	}
+}
+
+// readMemfile reads Kea's lease file, and the files that Kea's lease file cleanup has left next to it.
+func readMemfile(memfile string, to *kea.Leases) error {
+	exists := func(name string) bool { _, err := os.Stat(name); return err == nil }
+	for _, name := range kea.LeaseFiles(memfile, exists) {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		err = to.Read(name, f)
+		_ = f.Close() // It was only read.
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applyImport writes the output files, applies the configuration and imports the leases, as the flags
+// request.
+func applyImport(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *kea.Leases) error {
+	if k.devices != "" && !inv.DryRun {
+		var file strings.Builder
+		if err := devicetable.Write(&file, k.records); err != nil {
+			return err
+		}
+		if err := writeNew(k.devices, file.String()); err != nil {
+			return err
+		}
+		fmt.Fprintf(inv.Err, "%s written to %s: import them with dhcpctl import csv %s --apply after you have "+
+			"applied the configuration\n", output.Count(uint64(len(k.records)), "reservation"), k.devices, k.devices)
+	}
+	if k.out != "" && !inv.DryRun {
+		if err := writeNew(k.out, k.source); err != nil {
+			return err
+		}
+	}
+	if k.apply {
+		if !inv.Yes {
+			k.edit.Amend = func(d *adminv1.DiffConfigResponse) error { return addUndoneEdits(inv, c, k.source, d) }
+		}
+		name := filepath.Base(k.config) + " of " + k.server
+		if err := configchange.Apply(inv, c, &k.edit, name, k.source); err != nil {
+			return err
+		}
+	}
+	if len(k.leases) > 0 {
+		return importLeases(inv, c, k, leases)
+	}
+	return nil
+}
+
+// writeNew writes a new file, and fails if the file already exists.
+func writeNew(name, text string) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if errors.Is(err, os.ErrExist) {
+		return fmt.Errorf("%s: the file already exists: remove it, or choose another name", name)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(f, text)
+	return errors.Join(err, f.Close())
+}
+
+// importLeases sends the leases to the cluster in batches of importPage. Refused leases are added to the
+// report. It empties leases.
+func importLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *kea.Leases) error {
+	conn, err := inv.Dial(c)
+	if err != nil {
+		return err
+	}
+	client := adminv1.NewLeaseServiceClient(conn)
+	all, named := leases.All(), leases.InDNS()
+	*leases = kea.Leases{} // This frees the second copy of all leases.
+	if inv.OwnsProcess {
+		runtime.GC()
+		debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
+	}
+	line := inv.Progress()
+	var calls []*importCall
+	for sent, done := 0, 0; done < sent || sent < len(all) && err == nil; calls = calls[1:] {
+		for len(calls) < importCalls && sent < len(all) && err == nil {
+			page := all[sent:min(sent+importPage, len(all))]
+			calls = append(calls, sendLeases(inv, c, client, page))
+			sent += len(page)
+		}
+		err = cmp.Or(err, k.await(calls[0]))
+		done += len(calls[0].page)
+		if err == nil {
+			line.Bar(int64(done), int64(len(all)),
+				fmt.Sprintf("%d of %s", done, output.Count(uint64(len(all)), "lease")))
+		}
+	}
+	line.End()
+	if err != nil {
+		fmt.Fprintf(inv.Err, "%d of %d leases were imported before this error; you can run the command again\n",
+			k.takes, len(all))
+		return err
+	}
+	if named > 0 {
+		fmt.Fprintf(inv.Err, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists "+
+			"their zones\n",
+			output.Count(uint64(named), "lease"))
+	}
+	return nil
+}
+
+// importCall is a running call that imports a page of leases.
+type importCall struct {
+	page  []kea.Lease
+	ended sync.WaitGroup
+	resp  *adminv1.ImportLeasesResponse
+	err   error
+}
+
+// sendLeases starts the import of a page.
+func sendLeases(inv *invocation.Invocation, c *cobra.Command, client adminv1.LeaseServiceClient,
+	page []kea.Lease) *importCall {
+	req := &adminv1.ImportLeasesRequest{ValidateOnly: inv.DryRun}
+	now := time.Now().Unix()
+	for i := range page {
+		req.Leases = append(req.Leases, importedLease(&page[i], now))
+	}
+	call := &importCall{page: page}
+	call.ended.Go(func() {
+		ctx, cancel := inv.Deadline(c, invocation.WaitLong)
+		defer cancel()
+		call.resp, call.err = client.ImportLeases(ctx, req)
+	})
+	return call
+}
+
+// await waits for the end of a call, and adds its results to the report.
+func (k *importJob) await(call *importCall) error {
+	call.ended.Wait()
+	for i, r := range call.resp.GetResults() {
+		l := &call.page[i]
+		k.report.Had(importer.Lease, importer.Place{File: l.File, Line: l.Line}, r.GetTaken())
+		if r.GetTaken() {
+			k.takes++
+			continue
+		}
+		k.report.Entries = append(k.report.Entries, importer.Entry{
+			File: l.File, Line: l.Line, Column: 1, Element: "lease " + r.GetAddress(),
+			Verdict: importer.Omitted, Why: r.GetReason(), Todo: "see dhcpctl lease show " + r.GetAddress(),
+		})
+	}
+	return call.err
+}
+
+// importedLease converts a lease to its API form. now is in seconds since 1970.
+func importedLease(l *kea.Lease, now int64) *adminv1.ImportedLease {
+	out := &adminv1.ImportedLease{
+		Address: l.Unit(), HardwareAddress: config.FormatHardware(l.CHAddr), Hostname: l.Hostname,
+		Declined: l.Declined, RelayAgentInfo: l.RelayInfo,
+		Age: durationpb.New(time.Duration(l.Age(now)) * time.Second),
+	}
+	if key := l.Key(); key != "" {
+		out.Client = key.String()
+	}
+	if !l.Endless() {
+		out.Remaining = durationpb.New(time.Duration(l.Left(now)) * time.Second)
+		out.LeaseTime = durationpb.New(time.Duration(l.Lifetime) * time.Second)
+	}
+	return out
+}
+
+// checkBootFolder reports the private files in the folder of a TFTP server that the nodes replace, because
+// the nodes refuse them. It reports nothing if the folder is on another host.
+func checkBootFolder(in *kea.Imported) {
+	if in.BootFolder == nil {
+		return
+	}
+	var private []string
+	folder := os.DirFS(in.BootFolder.Text)
+	_ = fs.WalkDir(folder, ".", func(name string, _ fs.DirEntry, _ error) error { // The function never fails.
+		info, err := fs.Stat(folder, name)
+		if name != "." && err == nil && (info.IsDir() && info.Mode()&0o001 == 0 ||
+			!info.IsDir() && info.Mode()&0o004 == 0) {
+			private = append(private, path.Join(in.BootFolder.Text, name))
+		}
+		return nil
+	})
+	if len(private) > 0 {
+		in.Report.SayFor(importer.ForBootFiles, in.BootFolder.Place, importer.Omitted,
+			fmt.Sprintf("the nodes refuse %s that not everybody can read, such as %s",
+				output.Count(uint64(len(private)), "path"), private[0]),
+			"let everybody read the files that machines need, and move the others out of the folder")
+	}
+}
+
+// bootNotes returns sentences on the delivery of boot files, which no DHCP answer shows. c is the rehearsed
+// configuration.
+func bootNotes(c *config.Config, r *importer.Report) (notes []string) {
+	for _, g := range slices.Concat(r.Groups(importer.Omitted), r.Groups(importer.Changed)) {
+		if e := g.Entries[0]; e.Concern == importer.ForBootFiles {
+			notes = append(notes, fmt.Sprintf("Boot files, as imported from %s:%d: %s.", e.File, e.Line, e.Reason()))
+		}
+	}
+	if compiled, _ := config.Compile(c); compiled != nil && compiled.Boots {
+		notes = append(notes, "Machines will load boot files from the nodes, which a rehearsal does not try. "+
+			"Before the migration, set boot.folder on each node, and check the files with dhcpctl doctor.")
+	}
+	return notes
+}
+
+// reportLostHosts reports the hosts in the lease files of ISC dhcpd for which the cluster has no reservation.
+// An import of leases alone cannot add them, because their settings depend on dhcpd's configuration.
+func reportLostHosts(inv *invocation.Invocation, c *cobra.Command, k *importJob) error {
+	var hosts []isc.Host
+	for _, name := range k.leases {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		found, err := isc.ReadHosts(name, f)
+		if _ = f.Close(); err != nil { // The file was only read.
+			return err
+		}
+		hosts = append(hosts, found...)
+	}
+	reserved := make(map[string]bool)
+	req := &adminv1.ListReservationsRequest{PageSize: reservationPage}
+	for more := len(hosts) > 0; more; more = req.PageToken != "" {
+		page, err := invocation.Call(inv, c, adminv1.NewReservationServiceClient,
+			adminv1.ReservationServiceClient.ListReservations, req)
+		if err != nil {
+			return err
+		}
+		for _, r := range page.GetReservations() {
+			for _, hardware := range r.GetHardware() {
+				reserved[hardware] = true
+			}
+		}
+		req.PageToken = page.GetNextPageToken()
+	}
+	for _, h := range hosts {
+		if reserved[config.FormatHardware(h.Hardware)] {
+			continue
+		}
+		k.report.Lose(importer.Reservation, h.Place, "the cluster has no reservation for this host of the lease "+
+			"file", "import the configuration again with --hosts "+h.File+", and apply it")
+	}
+	return nil
+}

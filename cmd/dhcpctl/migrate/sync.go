@@ -1,0 +1,417 @@
+package migrate
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"port67/cmd/dhcpctl/configchange"
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
+	"port67/internal/textfile"
+	"port67/internal/wallclock"
+	"port67/ops/importer/syncguard"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/dhcp/classify"
+	"port67/storage/config"
+	"port67/storage/configfile"
+)
+
+const syncFolderDefault = "/var/lib/port67-sync"
+
+// SyncNoun returns the commands that follow the files of a provisioning system.
+func SyncNoun(inv *invocation.Invocation) *cobra.Command {
+	return cli.Noun("sync", "Follow the files that a provisioning system writes",
+		`Convert the files that a provisioning system writes for another DHCP server, add the
+settings of your site file, and apply the result if anything has changed. The command
+never asks. When it returns, the healthy nodes serve the result.
+
+The command exits with 1 and changes nothing in these cases, unless you add --accept:
+the first run; a new kind of statement that cannot be imported; hosts that share an
+address; the loss of a subnet, a range, a service address or many hosts; an edit that the
+site file lacks. docs/operations/provisioning.md has the steps for each system.`,
+		syncISC(inv), syncKea(inv), syncDnsmasq(inv))
+}
+
+func syncISC(inv *invocation.Invocation) *cobra.Command {
+	k := iscJob()
+	k.stableNames = true
+	c := syncCommand(inv, k, &cobra.Command{
+		Use:  "isc FILE [FILE] --site FILE",
+		Args: cli.Between(1, "FILE", "FILE"),
+		Example: `  dhcpctl sync isc /etc/dhcp/dhcpd.conf --site site.yaml --accept
+  dhcpctl sync isc /etc/dhcp/dhcpd.conf --hosts /var/lib/dhcp/dhcpd.leases --site site.yaml`,
+	})
+	k.iscFlags(c.Flags())
+	return c
+}
+
+func syncKea(inv *invocation.Invocation) *cobra.Command {
+	k := keaJob()
+	c := syncCommand(inv, k, &cobra.Command{
+		Use:     "kea FILE [FILE] [FILE] --site FILE",
+		Args:    cli.Between(1, "FILE", "FILE", "FILE"),
+		Example: "  dhcpctl sync kea /etc/kea/kea-dhcp4.conf /etc/kea/kea-dhcp6.conf --site site.yaml",
+	})
+	k.keaFlags(c.Flags())
+	return c
+}
+
+func syncDnsmasq(inv *invocation.Invocation) *cobra.Command {
+	k := dnsmasqJob()
+	c := syncCommand(inv, k, &cobra.Command{
+		Use:     "dnsmasq FILE --site FILE",
+		Args:    cli.Exactly("FILE"),
+		Example: "  dhcpctl sync dnsmasq /etc/dnsmasq.conf --local --site site.yaml",
+	})
+	k.dnsmasqFlags(c.Flags())
+	return c
+}
+
+// syncJob holds the inputs and the result of one run.
+type syncJob struct {
+	*importJob
+	run         syncguard.Run
+	folder      string
+	accept      bool
+	maxRemovals uint32
+}
+
+// syncCommand sets up c as the command for the files of one server.
+func syncCommand(inv *invocation.Invocation, k *importJob, c *cobra.Command) *cobra.Command {
+	j := &syncJob{importJob: k}
+	c.Short = "Follow a configuration of " + k.server
+	c.Long = `Convert the configuration as an import does, add the settings of the site file, and apply
+the result. The help of the parent command lists the cases that need --accept.`
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if j.run.Site == "" {
+			return cli.Usagef(c, "%s: --site is required: name the file with your own settings, which may be empty",
+				c.CommandPath())
+		}
+		if c.Flags().Changed("max-removals") {
+			j.run.MaxRemovals = &j.maxRemovals
+		}
+		j.config = args[0]
+		j.beside = args[1:]
+		j.run.Files = output.Join(slices.Concat(args, j.hosts))
+		return runSync(inv, c, j)
+	}
+	f := c.Flags()
+	f.StringVar(&j.run.Site, "site", "", "file with your own settings, in the format of dhcp.yaml")
+	f.StringVar(&j.folder, "state", syncFolderDefault, "folder for the lock, and for what you have accepted")
+	f.BoolVar(&j.accept, "accept", false,
+		"apply the files despite all refusals, and remember the kinds of statements that are not imported")
+	f.Uint32Var(&j.maxRemovals, "max-removals", 0,
+		"number of hosts that one run may remove or move (default: a tenth of the hosts, and at least 10)")
+	return inv.Changes(c)
+}
+
+// runSync reads the files only when it has the lock, so that the last run applies the newest files.
+func runSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (err error) {
+	if !inv.DryRun {
+		unlock, err := syncguard.Lock(c.Context(), j.folder)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = unlock() }() // The end of the process releases the lock too.
+	}
+	j.run.Before, err = syncguard.Load(j.folder)
+	if err != nil {
+		return err
+	}
+	j.run.After = &syncguard.State{}
+	if err := j.convert(); err != nil {
+		return err
+	}
+	if err := j.addSite(c.CommandPath()); err != nil {
+		return err
+	}
+	result, err := applySync(inv, c, j)
+	if err != nil {
+		return err
+	}
+	return reportSync(inv, j, result)
+}
+
+// convert converts the generated files, and records what they lose.
+func (j *syncJob) convert() error {
+	j.refusesEmpty = true
+	var failures syncguard.Failures
+	j.host = failures.Watch(j.host)
+	if err := j.convertConfig(); err != nil {
+		return err
+	}
+	if failures.Resolver != nil {
+		return fmt.Errorf("%s: %w", j.config, failures.Resolver)
+	}
+	j.run.Losses = j.run.After.Losses(&j.report, failures.Names, j.run.Before)
+	for i := range j.made.Subnets {
+		j.run.After.Subnets = append(j.run.After.Subnets, j.made.Subnets[i].Prefix)
+	}
+	return j.nothing
+}
+
+// addSite adds the settings of the site file to the converted configuration, and renders the result.
+func (j *syncJob) addSite(command string) error {
+	site, err := os.ReadFile(j.run.Site)
+	if err != nil {
+		return err
+	}
+	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, classify.Accept)
+	if len(problems) > 0 {
+		var lines strings.Builder
+		for _, p := range problems {
+			fmt.Fprintf(&lines, "\n%v", p)
+		}
+		return fmt.Errorf("%s is invalid, or contradicts %s:%s", j.run.Site, j.run.Files, &lines)
+	}
+	for line := range strings.Lines(textfile.Lenient(site)) {
+		line = textfile.Trim(line)
+		if line != "" && !strings.HasPrefix(line, "#") {
+			j.run.After.SiteHasKeys = true
+		}
+	}
+	source, err := configfile.Encode(merged)
+	if err != nil {
+		return err
+	}
+	j.source = fmt.Sprintf("# Made by %s from %q and %q. Edit those files instead of this text.\n%s",
+		command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
+	digest := sha256.Sum256([]byte(j.source))
+	j.run.After.Digest = hex.EncodeToString(digest[:])
+	return j.checkLength()
+}
+
+// syncResult is the outcome of a run.
+type syncResult struct {
+	revision uint64
+	differs  bool // the files differed from the cluster's configuration
+	applied  bool
+	attended bool                // a person reads the output, so the preview has the forecast
+	refusals []syncguard.Refusal // with --accept, the refusals that were overruled
+	preview  *adminv1.DiffConfigResponse
+	blocked  []*adminv1.Reservation // the new or changed hosts that cannot get their addresses yet
+	behind   []string               // the healthy nodes that have not applied the revision in time
+}
+
+// name returns the name of the merged text in the messages of a node.
+func (j *syncJob) name() string {
+	return filepath.Base(j.config) + " with " + filepath.Base(j.run.Site)
+}
+
+// revisionComment returns the comment by which later runs recognize the revisions of this command.
+func (j *syncJob) revisionComment() string {
+	return "sync " + j.command + " " + filepath.Base(j.config)
+}
+
+// applySync applies the merged configuration unless a guard refuses it, and saves the state.
+func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncResult, error) {
+	history, err := listRevisions(inv, c)
+	if err != nil {
+		return nil, err
+	}
+	base := j.run.Before.Base(history, j.revisionComment())
+	r := &syncResult{refusals: j.run.OfFiles(), attended: base == 0 || j.accept || inv.DryRun}
+	if base != 0 && j.run.Before.IsAt(history[0]) && j.run.Before.Digest == j.run.After.Digest {
+		r.revision = history[0].GetRevision() // A timer comes here most of the time, so no node parses the text.
+	} else if err := compareSync(inv, c, j, base, r); err != nil {
+		return nil, err
+	}
+	if len(r.refusals) > 0 && !j.accept {
+		return r, nil
+	}
+	if r.differs {
+		resp, err := invocation.CallWithin(inv, c, configchange.Timeout(j.source), adminv1.NewConfigServiceClient,
+			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
+				Source:           j.source,
+				Name:             j.name(),
+				Comment:          j.revisionComment(),
+				ExpectedRevision: &r.preview.Revision,
+				ValidateOnly:     inv.DryRun,
+				Overwrite:        true, // The guards have judged the edits of others.
+			})
+		if err != nil {
+			return nil, err
+		}
+		r.revision = resp.GetRevision()
+		r.applied = !inv.DryRun
+	}
+	if inv.DryRun {
+		return r, nil
+	}
+	return r, finishSync(inv, c, j, r, history)
+}
+
+// listRevisions returns the stored revisions, newest first.
+func listRevisions(inv *invocation.Invocation, c *cobra.Command) ([]*adminv1.Revision, error) {
+	resp, err := invocation.Call(inv, c, adminv1.NewConfigServiceClient,
+		adminv1.ConfigServiceClient.ListRevisions, &adminv1.ListRevisionsRequest{})
+	return resp.GetRevisions(), err
+}
+
+// compareSync adds the differences from the cluster's configuration to r, with the refusals that they cause.
+func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base uint64, r *syncResult) error {
+	d, err := configchange.Diff(inv, c, &adminv1.DiffConfigRequest{
+		Source:           j.source,
+		Name:             j.name(),
+		ExpectedRevision: &base,
+		Rehearse:         r.attended,
+		ChangesOnly:      !r.attended,
+	})
+	if err != nil {
+		return err
+	}
+	r.preview = d
+	r.revision = d.GetRevision()
+	r.differs = len(d.GetChanges()) > 0
+	if !r.differs {
+		r.differs, err = hasOtherOrder(inv, c, j, d.GetRevision())
+	}
+	if err != nil || !r.differs {
+		return err
+	}
+	var losses []syncguard.Refusal
+	takesAway := func(ch *adminv1.Change) bool { return ch.GetKind() != string(config.Added) }
+	if slices.ContainsFunc(d.GetChanges(), takesAway) {
+		now, err := configAt(inv, c, d.GetRevision())
+		if err != nil {
+			return err
+		}
+		losses = j.run.OfConfig(now, j.made)
+	}
+	for _, refusal := range append(j.run.OfDiff(d, base), losses...) {
+		if !slices.Contains(r.refusals, refusal) {
+			r.refusals = append(r.refusals, refusal)
+		}
+	}
+	return nil
+}
+
+// hasOtherOrder reports whether the merged configuration differs from a revision in an order that matters.
+func hasOtherOrder(inv *invocation.Invocation, c *cobra.Command, j *syncJob, revision uint64) (bool, error) {
+	now, err := configAt(inv, c, revision)
+	if err != nil {
+		return false, err
+	}
+	// The text is decoded too, because decoding sorts some lists.
+	next, problems := configfile.Decode(j.name(), []byte(j.source))
+	if len(problems) > 0 {
+		return false, errors.New(problems[0].String())
+	}
+	same, err := syncguard.SameOrder(now, next)
+	return !same, err
+}
+
+// configAt returns a stored configuration.
+func configAt(inv *invocation.Invocation, c *cobra.Command, revision uint64) (*config.Config, error) {
+	stored, err := configchange.Revision(inv, c, revision)
+	if err != nil {
+		return nil, err
+	}
+	now, problems := configfile.Decode(fmt.Sprint("revision ", revision), []byte(stored.GetSource()))
+	if len(problems) > 0 {
+		return nil, fmt.Errorf("%s: use the dhcpctl of the nodes' release", problems[0])
+	}
+	return now, nil
+}
+
+// finishSync saves the state, and waits for the nodes. history is the one from before the run.
+func finishSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *syncResult,
+	history []*adminv1.Revision,
+) (err error) {
+	if r.applied { // This read also waits until the answering node has applied the revision.
+		history, err = listRevisions(inv, c)
+	}
+	j.run.After.Revision = r.revision
+	for _, h := range history {
+		if h.GetRevision() == r.revision {
+			j.run.After.Written = h.GetCreateTime().GetSeconds()
+		}
+	}
+	if err := j.run.After.Save(j.folder, j.run.Before); err != nil {
+		return err
+	}
+	if err != nil || r.preview == nil {
+		return err
+	}
+	return awaitServed(inv, c, j, r)
+}
+
+const (
+	// syncServedWait is the longest wait until the healthy nodes serve a new revision.
+	syncServedWait  = 20 * time.Second
+	syncServedRetry = 50 * time.Millisecond
+	// syncAwaitedMax is the maximum number of hosts whose addresses are examined, with one call for each.
+	syncAwaitedMax = 200
+)
+
+// awaitServed waits until the leader has freed the addresses that old-device-gone passes to the hosts of a
+// change, and until the healthy nodes have applied that.
+func awaitServed(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *syncResult) (err error) {
+	deadline := time.Now().Add(syncServedWait)
+	addresses := syncguard.ChangedAddresses(j.made, r.preview.GetChanges())
+	for _, a := range addresses[:min(len(addresses), syncAwaitedMax)] {
+		blocked, err := awaitFreed(inv, c, a, deadline)
+		if err != nil {
+			return err
+		}
+		r.blocked = append(r.blocked, blocked...)
+	}
+	for {
+		r.behind, err = nodesBehind(inv, c)
+		if err != nil || len(r.behind) == 0 || time.Now().After(deadline) {
+			return err
+		}
+		wallclock.Sleep(c.Context(), syncServedRetry)
+	}
+}
+
+// awaitFreed waits while the leader is about to free an address. It returns the reservations that stay
+// blocked.
+func awaitFreed(inv *invocation.Invocation, c *cobra.Command, a netip.Addr, deadline time.Time,
+) ([]*adminv1.Reservation, error) {
+	for {
+		resp, err := invocation.Call(inv, c, adminv1.NewReservationServiceClient,
+			adminv1.ReservationServiceClient.ListReservations, &adminv1.ListReservationsRequest{Address: a.String()})
+		blocked := slices.DeleteFunc(resp.GetReservations(), func(r *adminv1.Reservation) bool {
+			return r.GetBlocked() == nil
+		})
+		soon := slices.ContainsFunc(blocked, func(r *adminv1.Reservation) bool {
+			b := r.GetBlocked()
+			return b.GetCause() == adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED && len(b.GetMissingNodes()) == 0
+		})
+		if err != nil || !soon || time.Now().After(deadline) {
+			return blocked, err
+		}
+		wallclock.Sleep(c.Context(), syncServedRetry)
+	}
+}
+
+// nodesBehind returns the healthy nodes that have not applied all entries that the answering node has.
+func nodesBehind(inv *invocation.Invocation, c *cobra.Command) (names []string, err error) {
+	compared, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
+		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
+	if err != nil || len(compared.GetDifferences()) == 0 {
+		return nil, err
+	}
+	st, err := inv.Status(c)
+	for _, n := range st.GetNodes() {
+		differs := slices.ContainsFunc(compared.GetDifferences(), func(difference string) bool {
+			return strings.HasPrefix(difference, "node "+n.GetName()+": ")
+		})
+		if differs && n.GetAlive() && n.GetTrouble() == "" && !n.GetWitness() {
+			names = append(names, n.GetName())
+		}
+	}
+	return names, err
+}
