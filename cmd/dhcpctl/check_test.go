@@ -1,9 +1,15 @@
 package main
 
 import (
+	"context"
+	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc"
+
+	"port67/cmd/dhcpctl/invocation"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -84,5 +90,51 @@ func TestCheckCluster_NamesTheWorstAlarm(t *testing.T) {
 	}})
 	if want := "nothing is committed: replace the disk (and 1 more: dhcpctl status)"; got.text != want {
 		t.Errorf("got %q, want %q", got.text, want)
+	}
+}
+
+// unjudged is a node that answers, but whose status has no verdict.
+type unjudged struct {
+	adminv1.UnimplementedClusterServiceServer
+	adminv1.UnimplementedSubnetServiceServer
+}
+
+func (unjudged) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adminv1.GetStatusResponse, error) {
+	return &adminv1.GetStatusResponse{HasQuorum: true, Nodes: []*adminv1.Node{{Name: "n1", Alive: true}}}, nil
+}
+
+func (unjudged) ListSubnets(context.Context, *adminv1.ListSubnetsRequest) (*adminv1.ListSubnetsResponse, error) {
+	pool := &adminv1.Pool{Range: "10.5.0.10-10.5.0.19", Usage: &adminv1.Usage{Size: 10, Free: 10}}
+	return &adminv1.ListSubnetsResponse{Subnets: []*adminv1.Subnet{{Pools: []*adminv1.Pool{pool}}}}, nil
+}
+
+func TestCheck_NeverOKWithoutAVerdict(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer()
+	adminv1.RegisterClusterServiceServer(server, unjudged{})
+	adminv1.RegisterSubnetServiceServer(server, unjudged{})
+	go server.Serve(l)
+	defer server.Stop()
+	for _, c := range []struct {
+		args   string
+		code   int
+		begins string
+	}{
+		{"status", invocation.ExitRefused, "dhcpctl: the node's status has no verdict"},
+		{"status -o json", invocation.ExitRefused, "dhcpctl: the node's status has no verdict"},
+		{"check cluster", int(levelUnknown), "DHCP UNKNOWN - the node's status has no verdict"},
+		{"check pools", int(levelUnknown), "DHCP UNKNOWN - the node's status has no verdict"},
+		{"cluster status", invocation.ExitDone, "leader "}, // It shows the nodes, and claims no verdict.
+	} {
+		var out strings.Builder
+		code := run(append(strings.Fields(c.args), "--socket", socket),
+			invocation.Terminal{Out: &out, Err: &out, Getenv: func(string) string { return "" }})
+		if code != c.code || !strings.HasPrefix(out.String(), c.begins) {
+			t.Errorf("%s: got exit code %d and %q, want %d and %q", c.args, code, &out, c.code, c.begins)
+		}
 	}
 }

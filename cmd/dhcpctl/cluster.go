@@ -53,7 +53,7 @@ must have the same digest.`,
   dhcpctl cluster status -o json | jq .failure_tolerance`,
 		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			st, err := judgedStatus(inv, c)
+			st, err := fullStatus(inv, c)
 			if err != nil {
 				return err
 			}

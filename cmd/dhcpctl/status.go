@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -45,10 +46,20 @@ The exit code is 0 whatever the verdict is; monitoring systems use dhcpctl check
 	}
 }
 
-// judgedStatus fetches the status with the problems of the whole cluster.
-func judgedStatus(inv *invocation.Invocation, c *cobra.Command) (*adminv1.GetStatusResponse, error) {
+// fullStatus fetches the status with the problems of the whole cluster.
+func fullStatus(inv *invocation.Invocation, c *cobra.Command) (*adminv1.GetStatusResponse, error) {
 	return invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
 		&adminv1.GetStatusRequest{AllNodes: true})
+}
+
+// judgedStatus is like fullStatus, but fails if the status has no verdict, which would otherwise read as OK.
+func judgedStatus(inv *invocation.Invocation, c *cobra.Command) (*adminv1.GetStatusResponse, error) {
+	st, err := fullStatus(inv, c)
+	if err == nil && st.GetProblems() == nil {
+		return nil, errors.New("the node's status has no verdict: ask another node, or use the dhcpctl of the " +
+			"node's release")
+	}
+	return st, err
 }
 
 // printStatus prints the first screen.
