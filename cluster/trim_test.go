@@ -10,7 +10,6 @@ import (
 
 	"port67/storage"
 	"port67/storage/disk"
-	"port67/test/bulk"
 )
 
 // reconfigure applies a configuration that takes about size bytes of the log, count times.
@@ -55,7 +54,6 @@ func (m *member) entriesOf(size int) (n int) {
 // TestTrim_LargeEntriesDoNotMakeTheLogEndless: the log is trimmed by size long before it has many entries,
 // and keeps more entries again when they are small.
 func TestTrim_LargeEntriesDoNotMakeTheLogEndless(t *testing.T) {
-	bulk.Postpone(t)
 	t.Parallel()
 	limits := LogLimits{Octets: 200 << 10, KeepOctets: 100 << 10, KeepLeast: 5}
 	first := foundWith(t, Options{LogLimits: limits})

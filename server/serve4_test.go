@@ -23,7 +23,6 @@ import (
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/storagetest"
-	"port67/test/bulk"
 )
 
 // site implements all ports of a Server for many concurrent clients. It has one state, and keeps replies by
@@ -312,7 +311,6 @@ func TestServe4_V4_111_W_053_RapidCommitBeyondTheLimit(t *testing.T) {
 // TestServe4_V4_108_FloodIsNoFloodOfProbes: the number of probes is limited, however many clients ask.
 // Further addresses are offered without a probe.
 func TestServe4_V4_108_FloodIsNoFloodOfProbes(t *testing.T) {
-	bulk.Postpone(t)
 	s := newScene(t, "flood", []byte("probe: {icmp: on}\nsubnets:\n  - prefix: 10.67.0.0/16\n"+
 		"    pools: [10.67.1.0-10.67.9.255]\n"))
 	probed, offered := 0, 0

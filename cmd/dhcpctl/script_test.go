@@ -31,7 +31,6 @@ import (
 	"port67/server/admin/alarms"
 	"port67/server/admin/members"
 	"port67/storage"
-	"port67/test/bulk"
 	"port67/test/doctest"
 )
 
@@ -125,9 +124,6 @@ func scriptLevel(script string) uint32 {
 // setup starts a server for one script.
 func setup(env *testscript.Env) error {
 	t := env.T().(testing.TB)
-	if !strings.Contains(t.Name(), "/import") { // These are the importers' sample.
-		bulk.OneIn(t, 3)
-	}
 	env.Setenv("USER", admintest.User())
 	socket := filepath.Join(env.WorkDir, "admin.sock")
 	cluster := admintest.SampleAt(t, scriptLevel(path.Base(t.Name())))

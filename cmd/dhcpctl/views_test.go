@@ -30,7 +30,6 @@ import (
 	"port67/server/diag/coverage"
 	"port67/server/metrics"
 	"port67/storage"
-	"port67/test/bulk"
 )
 
 // views are the ways in which a node shows its problems.
@@ -184,7 +183,6 @@ func agreeOnEveryKind(t *testing.T, site func(testing.TB) *admintest.Cluster) {
 	}
 	for kind, cause := range causes() {
 		t.Run(kind, func(t *testing.T) {
-			bulk.OneIn(t, 10)
 			t.Parallel()
 			c := troubledFrom(t, site)
 			cause(c)

@@ -15,6 +15,7 @@ import (
 	"port67/ops/importer/kea"
 	"port67/storage"
 	"port67/storage/configfile"
+	"port67/test/bulk"
 )
 
 const siteYAML = `
@@ -347,6 +348,7 @@ func heap() int {
 }
 
 func TestMove_MemoryDoesNotGrowWithTheCapture(t *testing.T) {
+	bulk.Postpone(t)
 	s := newSite(t, nil)
 	s.day(100, 6_000)
 	// A state keeps the digests of its last 65,536 log entries, in a ring of 2.6 MB that is allocated on demand.

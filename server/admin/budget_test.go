@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"filippo.io/age"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
@@ -14,12 +15,9 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/storage/backup"
-	"port67/test/bulk"
 )
 
 func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
-	bulk.Postpone(t)
 	var memory atomic.Int64
 	memory.Store(1 << 40)
 	socket, ctx := filepath.Join(t.TempDir(), "s"), deadline(t)
@@ -48,8 +46,9 @@ func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
 	refused(adminv1.NewReservationServiceClient(conn).ImportReservations(ctx, &adminv1.ImportReservationsRequest{
 		Table: []byte(strings.Repeat("10.67.0.9,02:67:00:00:00:09\n", 10_000)),
 	}))
-	recipient, _, err := backup.Seal(password)
+	key, err := age.GenerateX25519Identity()
 	wantCode(t, err, codes.OK)
+	recipient := key.Recipient().String()
 	stream, err := adminv1.NewBackupServiceClient(conn).CreateBackup(ctx, &adminv1.CreateBackupRequest{Recipients: []string{recipient}})
 	wantCode(t, err, codes.OK)
 	refused(stream.Recv())

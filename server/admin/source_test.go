@@ -250,7 +250,6 @@ func machines(n int, at func(int) int) string {
 
 // By default a table may lose 10 %. Swaps succeed although the changes need several commands.
 func TestSource_LargeTable(t *testing.T) {
-	bulk.Postpone(t)
 	r, n := newSourceRig(t, "{name: a}"), 2400
 	same := func(i int) int { return i }
 	for _, c := range []struct {

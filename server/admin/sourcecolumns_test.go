@@ -141,7 +141,6 @@ func TestSource_PartsAndReasons(t *testing.T) {
 
 // After a node has ended in a large table, no node reads a large table of that source until it is resumed.
 func TestSource_UnfinishedTable(t *testing.T) {
-	bulk.Postpone(t)
 	r := newSourceRig(t, "{name: a}")
 	large := tableOf("1=a") + strings.Repeat("# filler\n", 40_000)
 	r.Apply(storage.NoteSource{

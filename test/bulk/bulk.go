@@ -1,6 +1,8 @@
 // Package bulk lets a test with many seeds, many variants or much data play a sample under go test -short, as
 // in make test. make ci runs each package whose tests import this package again, at full size.
 //
+// A sample omits variants, never features: every feature of the product has a test that runs under -short.
+//
 // This package is test machinery.
 package bulk
 

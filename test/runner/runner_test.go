@@ -301,8 +301,11 @@ func TestDividePackages_EveryTestRunsWhole(t *testing.T) {
 	}
 }
 
-func TestDividePackages_MakeTestHasTheClusterAndTheImporters(t *testing.T) {
-	want := []string{"port67/cluster", "port67/client", "port67/ops/importer/isc"}
+func TestDividePackages_MakeTestHasTheWholeProduct(t *testing.T) {
+	want := []string{
+		"port67/cluster", "port67/client", "port67/cmd/dhcpctl/invocation", "port67/ops/capture",
+		"port67/ops/importer/isc", "port67/ops/load", "port67/ops/rehearse", "port67/server/rehearsal/expectation",
+	}
 	got := dividePackages(strings.Join(want, " [testing][]\n") + " [testing][]\n")
 	if !slices.Equal(got.quick, want) {
 		t.Errorf("got %v in make test, want %v", got.quick, want)

@@ -8,14 +8,10 @@ import (
 	"strings"
 )
 
-// tooling matches the packages that check the repository, drive other tests, generate load, or hold the
-// tables with which the lab compares DHCP servers. No node in service runs them.
-var tooling = regexp.MustCompile(`^port67/(test/(bench|chaos|clients|compat|conformance|doctest|forecasts|` +
-	`fuzz|lab|lint|oracle|runner|sim/mutants|testenv)|ops/load)(/|$)`)
-
-// migrating matches the packages that read the captures of other DHCP servers. The scripts of cmd/dhcpctl
-// play a sample of each.
-var migrating = regexp.MustCompile(`^port67/(server/rehearsal/expectation|ops/(capture|rehearse))\b`)
+// tooling matches the packages that check the repository, drive other tests, or hold the tables with which
+// the lab compares DHCP servers. No program that users get contains them.
+var tooling = regexp.MustCompile(`^port67/test/(bench|chaos|clients|compat|conformance|doctest|forecasts|` +
+	`fuzz|lab|lint|oracle|runner|sim/mutants|testenv)(/|$)`)
 
 // sampling matches the imports with which tests do less under go test -short.
 var sampling = regexp.MustCompile(`port67/test/bulk|pgregory\.net/rapid`)
@@ -37,7 +33,7 @@ type unitPackages struct {
 func dividePackages(list string) (u unitPackages) {
 	for line := range strings.Lines(list) {
 		name, imports, _ := strings.Cut(line, " ")
-		isTool := tooling.MatchString(name) || migrating.MatchString(name)
+		isTool := tooling.MatchString(name)
 		if waiting.MatchString(name) {
 			u.quick = append([]string{name}, u.quick...)
 		} else if !isTool {

@@ -13,6 +13,7 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage/configfile"
 	"port67/storage/option"
+	"port67/test/bulk"
 )
 
 // written plays a crowd on the old configuration and on the edited one, and returns the expectations. The
@@ -169,7 +170,7 @@ func TestWrite_KeepsEveryDifference(t *testing.T) {
 	// An import does not invent reservations, and the expectations of absent devices rely on that.
 	reserves := func(i int) bool { return strings.Contains(mistakes[i].at, "address:") || mistakes[i].at[0] == '"' }
 	old, random := with(), rand.New(rand.NewPCG(*seed, 67))
-	for made := range slices.Chunk(random.Perm(len(mistakes)), 2) {
+	for made := range slices.Chunk(random.Perm(len(mistakes))[:bulk.Size(len(mistakes), 4)], 2) {
 		edited, imported := with(made...), old
 		if random.IntN(2) == 0 && !slices.ContainsFunc(made, reserves) {
 			imported = edited

@@ -31,7 +31,6 @@ func (w *world) everything() []string {
 
 // When a building is powered on after an outage, names are batched in the updates and in the log.
 func TestWriter_ManyNamesAtOnce(t *testing.T) {
-	bulk.Postpone(t)
 	testenv.Bubble(t, func(t *testing.T) {
 		const clients = 2000
 		w := newWorld(t, 1, long)
