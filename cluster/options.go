@@ -136,6 +136,8 @@ type Options struct {
 	Listener net.Listener
 	// Listen opens the peer port if there is no Listener; nil: net.Listen.
 	Listen func(network, address string) (net.Listener, error)
+	// Dial connects to a peer port; nil: over the machine's network.
+	Dial trust.DialFunc
 	// Via returns the address to dial in order to reach the member at addr; nil: addr itself. It may block
 	// until ctx ends.
 	Via func(ctx context.Context, addr string) (string, error)
@@ -189,8 +191,8 @@ func (o Options) dial(ctx context.Context, addr string) (conn net.Conn, err erro
 			return nil, err
 		}
 	}
-	if network, ok := o.Listener.(trust.Network); ok {
-		return network.DialPeer(ctx, addr)
+	if o.Dial != nil {
+		return o.Dial(ctx, addr)
 	}
 	return trust.DialDirect(ctx, addr)
 }

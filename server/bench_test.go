@@ -83,7 +83,7 @@ func BenchmarkResults(b *testing.B) {
 	s := newShop(b)
 	var c *config.Compiled
 	s.Read(func(v storage.View) { c = v.Config() })
-	s.server.results = coverage.NewTable(func() *config.Compiled { return c }, s.Now())
+	s.server.broadcasts = coverage.NewTable(func() *config.Compiled { return c }, s.Now())
 	s.dora(b)
 	outcomes, parsed := []outcome.Outcome{outcome.Offered, outcome.Acknowledged}, make([]buffers4, 2)
 	for i, payload := range [][]byte{s.discover, s.request} {

@@ -13,15 +13,10 @@ import (
 	"port67/storage"
 )
 
-// broadcastTable records the sources of broadcasts. Note must not block, or keep its arguments' slices.
-// Other programs can implement this interface, so it must not change.
+// broadcastTable records the sources of broadcasts, and whether their clients get addresses. coverage.Table
+// documents the methods, which must not block or keep their arguments' slices. They take values, because a
+// pointer would move each message to the heap.
 type broadcastTable interface {
-	Note(dhcp.Ingress, dhcp.PacketSummary, time.Time)
-}
-
-// resultTable is a broadcastTable that also records whether clients get addresses. coverage.Table documents
-// the methods. They take values, because a pointer would move each message to the heap.
-type resultTable interface {
 	SweepWith(sweep func())
 	Shown(map[delivery.Origin]*delivery.Evidence)
 	Arrived(in dhcp.Ingress, g dhcp.PacketSummary, retransmits bool, at time.Time)
@@ -51,10 +46,8 @@ func (s *Server) noteBroadcast(in *Datagram, g dhcp.PacketSummary) {
 		}
 		s.pauses.Note(path, in.Heard)
 	}
-	if s.results != nil {
-		s.results.Asked(in.Ingress, g, in.Heard)
-	} else if s.broadcasts != nil {
-		s.broadcasts.Note(in.Ingress, g, in.Heard)
+	if s.broadcasts != nil {
+		s.broadcasts.Asked(in.Ingress, g, in.Heard)
 	}
 }
 
@@ -67,8 +60,8 @@ func (s *Server) handover(leader storage.NodeID, in *Datagram, now time.Time) dh
 // waits until Admit has had the datagram, unless the firewall has dropped it.
 func (s *Server) Arrived(in Datagram) {
 	g := glance(&in)
-	if s.results != nil && seeks(&in, &g) {
-		s.results.Arrived(in.Ingress, g, s.retransmits(&in), in.Heard)
+	if s.broadcasts != nil && seeks(&in, &g) {
+		s.broadcasts.Arrived(in.Ingress, g, s.retransmits(&in), in.Heard)
 	}
 }
 
@@ -87,12 +80,12 @@ func (s *Server) retransmits(in *Datagram) bool {
 func (s *diagnosis) noteReply(r *waiting.Record, at time.Time) {
 	switch failure, failed := errors.AsType[*outcome.SendError](r.Err); {
 	case r.Outcome == outcome.Offered:
-		s.results.Answered(r.Origin, delivery.Offer, at)
+		s.broadcasts.Answered(r.Origin, delivery.Offer, at)
 	case waiting.Grants(r.Outcome):
-		s.results.Answered(r.Origin, delivery.Ack, at)
+		s.broadcasts.Answered(r.Origin, delivery.Ack, at)
 	case failed && failure.Fault == outcome.Firewalled:
-		s.results.Answered(r.Origin, delivery.NotSent, at)
+		s.broadcasts.Answered(r.Origin, delivery.NotSent, at)
 	case failed:
-		s.results.Answered(r.Origin, delivery.Unroutable, at)
+		s.broadcasts.Answered(r.Origin, delivery.Unroutable, at)
 	}
 }

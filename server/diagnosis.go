@@ -39,7 +39,6 @@ type diagnosis struct {
 	*common
 	seen       *lastseen.Store
 	broadcasts broadcastTable
-	results    resultTable // broadcasts, if it has these methods
 	clones     *exchange.Clones
 	sightings  sightings
 	foreign    foreignTable
@@ -83,7 +82,7 @@ func (s *diagnosis) notePath(r *record) waiting.Record {
 		Ingress: &r.in.Ingress, Origin: origin, Exchange: r.exchange, Turn: r.turn.Why, Outcome: r.outcome,
 		Err: r.err, BootFile: r.bootFile, LeaseTime: r.given[0].Time,
 	}
-	if seeking && toAll && s.results != nil {
+	if seeking && toAll && s.broadcasts != nil {
 		s.noteReply(&out, r.began)
 	}
 	return out

@@ -8,7 +8,6 @@ import (
 	"port67/server/dhcp"
 	"port67/server/dhcp/exchange"
 	"port67/server/dhcp/outcome"
-	"port67/server/dhcp/turn"
 	"port67/server/dhcp4"
 )
 
@@ -156,7 +155,7 @@ type noQuorumPeers struct {
 	*exchange.Peers
 	elsewhere *servedElsewhere
 	heard     time.Time
-	previous  turn.Previous // Peers replaces it with the current message after the first decision.
+	previous  dhcp.Previous // Peers replaces it with the current message after the first decision.
 }
 
 // peersWithoutQuorum returns the Peers for a decision of a node without a quorum. waited is false for the
@@ -171,8 +170,8 @@ func (s *Server) peersWithoutQuorum(r *record, waited bool) dhcp.Peers {
 	return &r.noQuorum
 }
 
-// Previous implements turn.Memory.
-func (p *noQuorumPeers) Previous(dhcp.Exchange) turn.Previous { return p.previous }
+// Previous implements dhcp.Peers.
+func (p *noQuorumPeers) Previous(dhcp.Exchange) dhcp.Previous { return p.previous }
 
-// ServedElsewhere implements turn.Signs.
+// ServedElsewhere implements dhcp.Peers.
 func (p *noQuorumPeers) ServedElsewhere(link string) bool { return p.elsewhere.serves(link, p.heard) }

@@ -266,9 +266,9 @@ func New(o Options) *Server {
 			limit(o.BalanceMessages, exchange.BalanceMessages)),
 	}
 	s.noQuorum, s.noQuorumClasses = o.NoQuorum, &classes{log: o.Logger, clock: o.Clock}
-	if s.results, _ = o.Broadcasts.(resultTable); s.results != nil {
-		s.waiting.Shown = s.results.Shown
-		s.results.SweepWith(s.waiting.Sweep)
+	if s.broadcasts != nil {
+		s.waiting.Shown = s.broadcasts.Shown
+		s.broadcasts.SweepWith(s.waiting.Sweep)
 	}
 	return s
 }

@@ -76,8 +76,8 @@ type peersOf struct {
 	x *dhcp.Exchange
 }
 
-// Previous implements turn.Memory.
-func (p *peersOf) Previous(dhcp.Exchange) turn.Previous { return p.Peers.Previous(*p.x) }
+// Previous implements dhcp.Peers.
+func (p *peersOf) Previous(dhcp.Exchange) dhcp.Previous { return p.Peers.Previous(*p.x) }
 
 // StandBy reports whether another node should answer the datagram. In this case the server keeps a copy until
 // Sweep counts it or returns it; otherwise the caller serves the datagram. StandBy reads only the header

@@ -16,11 +16,6 @@ const timeout = 5 * time.Second
 // DialFunc connects to HOST:PORT.
 type DialFunc func(ctx context.Context, addr string) (net.Conn, error)
 
-// Network is implemented by a listener that is not on the machine's network. Its node calls through it.
-type Network interface {
-	DialPeer(ctx context.Context, addr string) (net.Conn, error)
-}
-
 type key struct{}
 
 // WithDialer returns a context in which TCP and TLS connect with f.

@@ -3,6 +3,7 @@ package dhcp
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"port67/storage"
 	"port67/storage/config"
@@ -39,6 +40,21 @@ type Peers interface {
 	Silent(p Path, node storage.NodeID) bool
 	// Busy reports whether node answers later than usual because of its load.
 	Busy(node storage.NodeID) bool
+	// Previous returns the latest message that the client of x has sent through the same relay agent. The
+	// result is zero if the node knows none.
+	Previous(x Exchange) Previous
+	// ServedElsewhere reports whether this node has no quorum, and other nodes have recently granted a lease on
+	// link. This is a guess (design/cut-off.md#dhcp).
+	ServedElsewhere(link string) bool
+}
+
+// Previous describes the message of a client before its current message.
+type Previous struct {
+	Age               time.Duration
+	SameKind, SameXID bool // as the current message
+	Answered          bool
+	Repeat            bool // it repeated an earlier message
+	NextStep          bool // it followed a message of another kind, as a REQUEST follows a DISCOVER
 }
 
 // Path is the route by which a message reaches the nodes: the client's link and its relay agent.

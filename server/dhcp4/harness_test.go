@@ -137,6 +137,8 @@ func (w *world) Held() *lease.Space {
 
 func (w *world) Unanswered(dhcp.Exchange) bool              { return w.unanswered }
 func (w *world) Busy(id storage.NodeID) bool                { return w.busy == id }
+func (w *world) Previous(dhcp.Exchange) dhcp.Previous       { return dhcp.Previous{} }
+func (w *world) ServedElsewhere(string) bool                { return false }
 func (w *world) Silent(_ dhcp.Path, id storage.NodeID) bool { return w.deaf[id] }
 func (w *world) view() storage.View                         { return storage.ViewOf(w.state) }
 func (w *world) lease(a string) lease.Lease                 { l, _ := w.view().Lease(ip(a)); return l }

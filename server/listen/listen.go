@@ -95,14 +95,16 @@ type Options struct {
 }
 
 // Observer counts the datagrams that did not complete an exchange. Ended gets those that were shed
-// (outcome.Overloaded) or caused a panic (outcome.Panicked); the other methods get those that were never
-// parsed. The methods must not block.
+// (outcome.Overloaded) or caused a panic (outcome.Panicked); Dropped and Overflowed get those that were
+// never parsed. The methods must not block.
 type Observer interface {
 	server.Observer
 	// Dropped counts a datagram that was dropped unparsed; reason is one of the Drop constants.
 	Dropped(reason string)
 	// Overflowed counts datagrams that the kernel dropped because the reader was behind.
 	Overflowed(datagrams uint32)
+	// NotSent counts a reply that could not be sent.
+	NotSent(outcome.SendFault)
 }
 
 // Reasons why the listener drops a datagram. They are used as metric labels.
@@ -381,6 +383,7 @@ func (nopObserver) ClassErrors(int)                                 {}
 func (nopObserver) Omitted(int)                                     {}
 func (nopObserver) Dropped(string)                                  {}
 func (nopObserver) Overflowed(uint32)                               {}
+func (nopObserver) NotSent(outcome.SendFault)                       {}
 
 var (
 	_ server.Sender4 = (*Listener)(nil)

@@ -256,6 +256,8 @@ func (c *tally) Omitted(int) {}
 
 func (c *tally) Irregular(outcome.Irregularity) {}
 
+func (c *tally) NotSent(outcome.SendFault) {}
+
 func (c *tally) Dropped(reason string) {
 	c.mu.Lock()
 	c.dropped[reason]++

@@ -270,8 +270,6 @@ func (l *Listener) notSent(err error) error {
 	case routes.IsUnreachable(err):
 		failure.Fault = outcome.NoRoute
 	}
-	if o, ok := l.opt.Observer.(interface{ NotSent(outcome.SendFault) }); ok {
-		o.NotSent(failure.Fault)
-	}
+	l.opt.Observer.NotSent(failure.Fault)
 	return failure
 }

@@ -10,12 +10,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// alarmDescriber is an EventSource that knows more about an alarm than its text.
-type alarmDescriber interface {
-	// Alarm returns all fields of the active alarm with the subject, or nil. The caller owns the result.
-	Alarm(subject string) *adminv1.Alarm
-}
-
 // AlarmEvent returns the event that reports a.
 func AlarmEvent(a *adminv1.Alarm) *adminv1.Event {
 	words := a.GetSubject() + ": " + a.GetText()
@@ -41,11 +35,9 @@ func Cleared(a *adminv1.Alarm) *adminv1.Alarm {
 
 // describeAlarm returns the alarm with the subject and the text, with all fields that the source knows.
 func (q *queue) describeAlarm(subject, text string) *adminv1.Alarm {
-	if source, ok := q.opt.Events.(alarmDescriber); ok {
-		if a := source.Alarm(subject); a != nil {
-			a.Text = text
-			return a
-		}
+	if a := q.opt.Events.Alarm(subject); a != nil {
+		a.Text = text
+		return a
 	}
 	return &adminv1.Alarm{Subject: subject, Text: text}
 }

@@ -28,10 +28,7 @@ const (
 // lostQuorum returns the alarm about a lost quorum if this node is the deputy that must report it, because
 // there is no leader to do so. The deputy is the first running node that is not a witness.
 func (n *Notifier) lostQuorum() *adminv1.Alarm {
-	source, ok := n.opt.Events.(alarmDescriber)
-	if !ok {
-		return nil
-	}
+	source := n.opt.Events
 	a := source.Alarm(quorumSubject)
 	if a == nil || a.GetMute() != nil || a.GetAge().AsDuration() < deputyAfter {
 		return nil

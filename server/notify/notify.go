@@ -61,6 +61,8 @@ type EventSource interface {
 	Expired(ctx context.Context, after lease.Instant) (all []*adminv1.Event, until lease.Instant, index uint64)
 	// Alarms returns the texts of the current alarms by subject. The caller must not modify the map.
 	Alarms() map[string]string
+	// Alarm returns all fields of the active alarm with the subject, or nil. The caller owns the result.
+	Alarm(subject string) *adminv1.Alarm
 }
 
 // Observer receives the metrics of a Notifier.

@@ -47,6 +47,7 @@ var pureMore = []allowance{
 	{"storage/config/placeholder", "regexp", "a match depends on its input alone, and Apply matches nothing"},
 	{"storage/membership", "time", "times that a node has measured, to be shown; no clock"},
 	{"cluster/policy/leadership", "time", "times that a node has measured; no clock"},
+	{"server/dhcp", "time", "the age of a message; no clock"},
 	{"server/dhcp/turn", "time", "the lengths of waits; no clock"},
 	{"server/diag/explain", "time", "a Duration, to be shown; no clock"},
 	{"server/dhcp4", "crypto/md5", "the one digest that RFC 6704 knows"},

@@ -45,6 +45,7 @@ func (p *process) host() node.Host {
 func (p *process) adapt(o cluster.Options) cluster.Options {
 	p.peer = p.m.w.net.listen(o.Node.PeerListen)
 	o.Listener = p.peer
+	o.Dial = p.peer.dial
 	o.Clock = virtualClock{}
 	o.Node.Level = p.m.w.level
 	o.Timing = cluster.Timing{PromoteAfter: 3 * time.Second, DiskTest: -1, RoundTrip: o.Timing.RoundTrip}

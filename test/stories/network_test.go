@@ -117,8 +117,8 @@ func (p *port) Accept() (net.Conn, error) {
 	}
 }
 
-// DialPeer implements dial.Network. It sends a SYN every second.
-func (p *port) DialPeer(ctx context.Context, addr string) (net.Conn, error) {
+// dial connects to the port at addr. It sends a SYN every second.
+func (p *port) dial(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for wait := 2 * p.n.delay; wallclock.Sleep(ctx, wait); wait = time.Second {

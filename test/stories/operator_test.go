@@ -59,7 +59,7 @@ func (p *process) call(command func(*grpc.ClientConn) error) error {
 		return err
 	}
 	inMemory := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-		return p.admin.DialPeer(ctx, p.admin.addr)
+		return p.admin.dial(ctx, p.admin.addr)
 	})
 	options := adminclient.Options{Servers: []string{p.admin.addr}, CA: p.m.admin.CACert, Certificate: &cert}
 	conn, err := adminclient.Dial(options, inMemory, grpc.WithChainUnaryInterceptor(p.logCall))
@@ -106,7 +106,7 @@ func (m *machine) join() error {
 			return err
 		}
 		m.admin = p.m.admin
-		return cluster.Join(trust.WithDialer(ctx, own.DialPeer), m.settings.Data, m.info(), p.peer.addr, token)
+		return cluster.Join(trust.WithDialer(ctx, own.dial), m.settings.Data, m.info(), p.peer.addr, token)
 	})
 	if err != nil {
 		return err

@@ -205,22 +205,34 @@ func (*Link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnsw
 	return answers, nil
 }
 
-// HoldAmong is the same as Hold.
-func (l *Link) HoldAmong(wanted []netip.Addr, _ [][]netip.Addr) error { return l.Hold(wanted) }
-
 // Contested returns nil, because the virtual link has no service addresses.
 func (*Link) Contested() map[netip.Addr]string { return nil }
 
-// Hold refuses service addresses, because the virtual link cannot move an address between nodes.
-func (*Link) Hold(wanted []netip.Addr) error {
+// HoldAmong refuses service addresses, because the virtual link cannot move an address between nodes.
+func (*Link) HoldAmong(wanted []netip.Addr, _ [][]netip.Addr) error {
 	if len(wanted) > 0 {
 		return errors.New("the virtual link of port67d dev does not support service addresses")
 	}
 	return nil
 }
 
+// HoldWithoutQuorum does nothing, because the virtual link has no service addresses to keep.
+func (*Link) HoldWithoutQuorum([]netip.Addr, time.Duration) error { return nil }
+
+// Unheard returns "", because the virtual link is always up.
+func (*Link) Unheard(netip.Addr) string { return "" }
+
 // Served returns the virtual link as the only interface.
 func (l *Link) Served() []dhcp.Ingress { return []dhcp.Ingress{l.ingress()} }
+
+// Attached returns the same as Served.
+func (l *Link) Attached() []dhcp.Ingress { return l.Served() }
+
+// Uplinks returns no interface, because the node is not a routed host.
+func (*Link) Uplinks() map[string][]netip.Addr { return nil }
+
+// Routed returns nothing, because the node's only address belongs to the link.
+func (*Link) Routed() []netip.Addr { return nil }
 
 // Unserved returns no interface, because the virtual link is always up.
 func (*Link) Unserved() map[string]string { return nil }
@@ -234,6 +246,9 @@ func (l *Link) Addresses() []netip.Addr { return []netip.Addr{l.own} }
 // Addresses6 returns nothing, because the virtual link has no IPv6.
 func (*Link) Addresses6() []netip.Addr { return nil }
 
+// LastingAddresses6 returns nothing, like Addresses6.
+func (*Link) LastingAddresses6() []netip.Addr { return nil }
+
 // Reached returns the same as Addresses.
 func (l *Link) Reached() []netip.Addr { return l.Addresses() }
 
@@ -245,6 +260,9 @@ func (l *Link) Rest() { <-l.turn }
 
 // Resume implements server.Turns.
 func (l *Link) Resume(bool) { l.turn <- struct{}{} }
+
+// Stuck returns nil, because the virtual link has no socket.
+func (*Link) Stuck() error { return nil }
 
 // Close does nothing, because the virtual link has no socket.
 func (*Link) Close() {}

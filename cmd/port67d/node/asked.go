@@ -85,11 +85,7 @@ func (n *Node) newNames() *dnsserver.Listener {
 		Wanted:      n.hasNames, Log: n.log,
 		Opened: func(err error) { n.closed.Note("DNS names", err) },
 		Addresses: func() []netip.Addr {
-			own := slices.Concat(n.listener.Addresses(), n.listener.Addresses6())
-			if l, ok := n.listener.(interface{ Routed() []netip.Addr }); ok {
-				own = append(own, l.Routed()...)
-			}
-			return own
+			return slices.Concat(n.listener.Addresses(), n.listener.Addresses6(), n.listener.Routed())
 		},
 	})
 }

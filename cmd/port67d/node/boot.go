@@ -59,7 +59,7 @@ func (n *Node) listenForBoot() {
 		BlockSize: s.BootBlockSize, SinglePort: s.BootOnePort,
 		Opened: func(err error) { n.closed.Note("boot.folder", err) },
 		VRFs: func() (served []int) {
-			for _, in := range n.attached() {
+			for _, in := range n.listener.Attached() {
 				served = append(served, in.VRF)
 			}
 			return served

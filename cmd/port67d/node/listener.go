@@ -27,27 +27,25 @@ type ClientListener interface {
 
 	Run(context.Context) error
 	Close()
+	Stuck() error
 
 	Served() []dhcp.Ingress
+	Attached() []dhcp.Ingress
+	Uplinks() map[string][]netip.Addr
 	Unserved() map[string]string
 	Unserved4() map[string]string
 	Addresses() []netip.Addr
 	Addresses6() []netip.Addr
-	Reached() []netip.Addr
-	Changed() <-chan struct{}
-	HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error
-	Contested() map[netip.Addr]string
-}
-
-// The node finds these optional methods by type assertions, which would miss a renamed method in silence.
-var _ interface {
-	Attached() []dhcp.Ingress
 	LastingAddresses6() []netip.Addr
+	Reached() []netip.Addr
 	Routed() []netip.Addr
-	Stuck() error
+	Changed() <-chan struct{}
+
+	HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error
+	HoldWithoutQuorum(wanted []netip.Addr, patience time.Duration) error
+	Contested() map[netip.Addr]string
 	Unheard(netip.Addr) string
-	Uplinks() map[string][]netip.Addr
-} = (*listen.Listener)(nil)
+}
 
 // openListener connects the node to its clients, unless it is a witness.
 func (n *Node) openListener(o listen.Options) (ClientListener, error) {
@@ -68,10 +66,7 @@ func (n *Node) stuck() error {
 		return fmt.Errorf("the leader answers, but this node has had nothing committed for %v: restart port67d, "+
 			"and report the fault", d.Round(time.Second))
 	}
-	if l, ok := n.listener.(interface{ Stuck() error }); ok {
-		return l.Stuck()
-	}
-	return nil
+	return n.listener.Stuck()
 }
 
 // holdEvery is the interval at which a node compares its service addresses with the state. Without
@@ -108,8 +103,8 @@ func (n *Node) holdAddresses(ctx context.Context) error {
 		})
 		n.holding.Store(n.withServiceLinks(compared, all))
 		hold := func() error { return n.listener.HoldAmong(mine, others) }
-		if l, ok := n.listener.(*listen.Listener); ok && !inTouch && n.cluster.Serving() && compared.MayOwn() {
-			hold = func() error { return l.HoldWithoutQuorum(all, patience) }
+		if !inTouch && n.cluster.Serving() && compared.MayOwn() {
+			hold = func() error { return n.listener.HoldWithoutQuorum(all, patience) }
 		}
 		trouble := ""
 		if err := hold(); err != nil {
@@ -153,11 +148,9 @@ func patienceOf(v storage.View, self storage.NodeID) (d time.Duration) {
 
 // withServiceLinks adds a finding to c if clients could not reach one of the service addresses on this node.
 func (n *Node) withServiceLinks(c condition.Member, all []netip.Addr) condition.Member {
-	if l, ok := n.listener.(interface{ Unheard(netip.Addr) string }); ok {
-		for _, a := range all {
-			if why := l.Unheard(a); why != "" {
-				return condition.Of(c.Findings()|condition.Blocked, why)
-			}
+	for _, a := range all {
+		if why := n.listener.Unheard(a); why != "" {
+			return condition.Of(c.Findings()|condition.Blocked, why)
 		}
 	}
 	return c
@@ -165,11 +158,7 @@ func (n *Node) withServiceLinks(c condition.Member, all []netip.Addr) condition.
 
 // ownAddresses returns the addresses that the node reports to the cluster.
 func (n *Node) ownAddresses() []netip.Addr {
-	l, ok := n.listener.(interface{ LastingAddresses6() []netip.Addr })
-	if !ok {
-		return n.listener.Addresses()
-	}
-	return slices.Concat(n.listener.Addresses(), l.LastingAddresses6())
+	return slices.Concat(n.listener.Addresses(), n.listener.LastingAddresses6())
 }
 
 // holdingCondition implements cluster.Options.Condition.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"path/filepath"
 	"slices"
@@ -44,27 +45,17 @@ func (n *Node) config() (c *config.Compiled) {
 func (n *Node) reach() *coverage.Host {
 	return &coverage.Host{
 		Config: n.config(), Obstacle: n.host.Obstacles(),
-		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()), Attached: n.attached(),
+		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()),
+		Attached:  n.listener.Attached(),
 	}
-}
-
-// attached returns the interfaces that can receive requests now.
-func (n *Node) attached() []dhcp.Ingress {
-	if l, ok := n.listener.(interface{ Attached() []dhcp.Ingress }); ok {
-		return l.Attached()
-	}
-	return n.listener.Served()
 }
 
 // uplinks returns the interfaces through which relay agents reach this node, each with the addresses that the
 // agents use or may use.
 func (n *Node) uplinks() map[string][]netip.Addr {
-	out, host := map[string][]netip.Addr{}, n.reach()
-	if l, ok := n.listener.(interface {
-		Uplinks() map[string][]netip.Addr
-	}); ok {
-		out = l.Uplinks()
-	}
+	host := n.reach()
+	out := map[string][]netip.Addr{}
+	maps.Copy(out, n.listener.Uplinks())
 	for name, addrs := range n.sources.Table.Relayed(time.Now()) {
 		addrs = slices.DeleteFunc(addrs, func(a netip.Addr) bool { return !slices.Contains(host.Addresses, a) })
 		named := func(in dhcp.Ingress) bool { return in.Interface == name }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"time"
 
 	"port67/server"
 	"port67/server/dhcp"
@@ -34,3 +35,11 @@ func (noClients) Reached() []netip.Addr                        { return nil }
 func (noClients) Changed() <-chan struct{}                     { return nil }
 func (noClients) HoldAmong([]netip.Addr, [][]netip.Addr) error { return nil }
 func (noClients) Contested() map[netip.Addr]string             { return nil }
+func (noClients) Stuck() error                                 { return nil }
+func (noClients) Attached() []dhcp.Ingress                     { return nil }
+func (noClients) Uplinks() map[string][]netip.Addr             { return nil }
+func (noClients) LastingAddresses6() []netip.Addr              { return nil }
+func (noClients) Routed() []netip.Addr                         { return nil }
+func (noClients) Unheard(netip.Addr) string                    { return "" }
+
+func (noClients) HoldWithoutQuorum([]netip.Addr, time.Duration) error { return nil }

@@ -7,8 +7,6 @@ import (
 	"port67/server/dhcp/turn"
 )
 
-var _ turn.Memory = (*Peers)(nil)
-
 // Unanswered implements dhcp.Peers.
 func (n *Peers) Unanswered(x dhcp.Exchange) bool {
 	now := n.clock.Now().UnixNano()
@@ -22,8 +20,8 @@ func (n *Peers) Unanswered(x dhcp.Exchange) bool {
 	return !m.answered || m.xid == x.XID && unheard
 }
 
-// Previous implements turn.Memory. It is not a part of the API.
-func (n *Peers) Previous(x dhcp.Exchange) turn.Previous {
+// Previous implements dhcp.Peers.
+func (n *Peers) Previous(x dhcp.Exchange) dhcp.Previous {
 	now := n.clock.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -31,9 +29,12 @@ func (n *Peers) Previous(x dhcp.Exchange) turn.Previous {
 	return p
 }
 
+// ServedElsewhere implements dhcp.Peers for a node with a quorum, so it returns false.
+func (*Peers) ServedElsewhere(string) bool { return false }
+
 // previous returns the client's latest message of any kind before x, and whether there is one. If this node
 // has missed a message, the notice of another node replaces the message.
-func (n *Peers) previous(x dhcp.Exchange, now time.Time) (p turn.Previous, found bool) {
+func (n *Peers) previous(x dhcp.Exchange, now time.Time) (p dhcp.Previous, found bool) {
 	t := conversationOf(x)
 	set := n.setOf(t)
 	for i := range set {
@@ -50,7 +51,7 @@ func (n *Peers) previous(x dhcp.Exchange, now time.Time) (p turn.Previous, found
 			continue
 		}
 		found = true
-		p = turn.Previous{
+		p = dhcp.Previous{
 			Age: age, SameKind: m.kind == x.Kind, SameXID: xid == x.XID, Answered: answered,
 			Repeat: m.again || m.repeats >= unheardAfter, NextStep: m.nextStep,
 		}

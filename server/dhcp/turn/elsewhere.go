@@ -5,18 +5,10 @@ import "port67/storage/lease"
 // RetryMax is the longest pause between two attempts of a client that boots (RFC 2131 §4.1).
 const RetryMax lease.Seconds = 64
 
-// Signs is implemented by the dhcp.Peers of a node without a quorum.
-type Signs interface {
-	// ServedElsewhere reports whether other nodes have recently granted a lease on link. This is a guess
-	// (design/cut-off.md#dhcp).
-	ServedElsewhere(link string) bool
-}
-
 // ServedElsewhere reports whether this node has no quorum, and has a sign that others serve the client's
 // link.
 func (f *Facts) ServedElsewhere() bool {
-	s, ok := f.Peers.(Signs)
-	return ok && s.ServedElsewhere(f.Path.Link)
+	return f.Peers.ServedElsewhere(f.Path.Link)
 }
 
 // FirstAttempt reports whether other nodes may have received the message, and nothing shows that the client
@@ -25,7 +17,7 @@ func (f *Facts) FirstAttempt(pauseMax lease.Seconds) bool {
 	if f.Private || f.Named == f.Node || f.Trying >= Patience {
 		return false
 	}
-	p := f.previous()
+	p := f.Peers.Previous(f.Exchange)
 	if !p.SameKind {
 		offeredHere := p.Answered && p.Age <= duration(RetryMax) // Only a client that repeats gets such an offer.
 		return !offeredHere

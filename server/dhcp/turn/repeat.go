@@ -3,7 +3,6 @@ package turn
 import (
 	"time"
 
-	"port67/server/dhcp"
 	"port67/storage/lease"
 )
 
@@ -19,29 +18,13 @@ const (
 	tryingSlack = time.Minute
 )
 
-// Memory is implemented by the dhcp.Peers of a node that remembers messages.
-type Memory interface {
-	// Previous returns the latest message that the client of x has sent through the same relay agent. The
-	// result is zero if the node knows none.
-	Previous(x dhcp.Exchange) Previous
-}
-
-// Previous describes the message of a client before its current message.
-type Previous struct {
-	Age               time.Duration
-	SameKind, SameXID bool // as the current message
-	Answered          bool
-	Repeat            bool // it repeated an earlier message
-	NextStep          bool // it followed a message of another kind, as a REQUEST follows a DISCOVER
-}
-
 // repeats reports whether the nodes have seen the client ask in vain (design/answering.md#repeats).
 // Unless remembers is set, it omits the repeats that Unanswered recognizes.
 func (f *Facts) repeats(remembers bool) bool {
 	if f.Renews > 0 {
 		// Some clients keep their XID, or keep counting seconds, from one renewal to the next. A renewal is due
 		// after about half of the lease, and its retransmissions come sooner (RFC 2131 §4.4.5).
-		if p := f.previous(); p.SameKind && p.Answered && (p.NextStep || p.Age >= duration(f.Renews)/5*2) {
+		if p := f.Peers.Previous(f.Exchange); p.SameKind && p.Answered && (p.NextStep || p.Age >= duration(f.Renews)/5*2) {
 			return false
 		}
 	}
@@ -54,7 +37,7 @@ func (f *Facts) keepsTrying() bool {
 	if f.Trying < Patience {
 		return false
 	}
-	switch p := f.previous(); {
+	switch p := f.Peers.Previous(f.Exchange); {
 	case !p.SameXID && p.Age > duration(f.Trying)+tryingSlack:
 		return false
 	case !p.SameKind:
@@ -67,10 +50,3 @@ func (f *Facts) keepsTrying() bool {
 }
 
 func duration(s lease.Seconds) time.Duration { return time.Duration(s) * time.Second }
-
-func (f *Facts) previous() Previous {
-	if m, ok := f.Peers.(Memory); ok {
-		return m.Previous(f.Exchange)
-	}
-	return Previous{}
-}

@@ -35,6 +35,8 @@ func (s *story) has(id storage.NodeID, word string) bool { return s.is[string(id
 func (s *story) Unanswered(dhcp.Exchange) bool              { return s.has("client", "repeating") }
 func (s *story) Silent(_ dhcp.Path, id storage.NodeID) bool { return s.has(id, "deaf") }
 func (s *story) Busy(id storage.NodeID) bool                { return s.has(id, "busy") }
+func (s *story) Previous(dhcp.Exchange) dhcp.Previous       { return dhcp.Previous{} }
+func (s *story) ServedElsewhere(string) bool                { return false }
 
 // Each file in testdata is a story. A line is a comment, a command, or an indented result. The commands are:
 //

@@ -30,7 +30,7 @@ func (s *scene) boot(client string, xid uint32, leaves ...leaf) {
 				if g.Relay.Is6() {
 					in.Dst = addr("ff05::1:3")
 				}
-				s.tables[i].Note(in, g, s.now)
+				noteServed(s.tables[i], in, g, s.now)
 			}
 		}
 	}

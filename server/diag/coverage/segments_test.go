@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"port67/server/dhcp"
+	"port67/server/diag/delivery"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -57,6 +58,17 @@ func newScene(t *testing.T) *scene {
 	return s
 }
 
+// noteServed records a message, and lets its relay agent count without a lease.
+func noteServed(t *Table, in dhcp.Ingress, g dhcp.PacketSummary, at time.Time) {
+	t.Asked(in, g, at)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	k, _ := delivery.OriginOf(&in, &g)
+	if e := t.entryOf(k); e != nil {
+		e.NoLease = false
+	}
+}
+
 // send delivers one message of a client to some nodes, two seconds after the previous message. Without to, it
 // goes to their own addresses.
 func (s *scene) send(g dhcp.PacketSummary, to string, nodes ...int) {
@@ -66,7 +78,7 @@ func (s *scene) send(g dhcp.PacketSummary, to string, nodes ...int) {
 		if in.Dst = s.hosts[i].Addresses[0]; to != "" {
 			in.Dst = addr(to)
 		}
-		s.tables[i].Note(in, g, s.now)
+		noteServed(s.tables[i], in, g, s.now)
 	}
 }
 
@@ -320,7 +332,7 @@ func noRouteTo(lost ...netip.Addr) func(_, to netip.Addr, _ int) (string, bool) 
 func TestTable_StartsWithTheConfiguration(t *testing.T) {
 	began := time.Unix(1_000_000, 0)
 	table, heard := NewTable(func() *config.Compiled { return nil }, began), began.Add(5*time.Second)
-	table.Note(dhcp.Ingress{}, dhcp.PacketSummary{Relay: netip.MustParseAddr("10.70.0.1")}, heard)
+	noteServed(table, dhcp.Ingress{}, dhcp.PacketSummary{Relay: netip.MustParseAddr("10.70.0.1")}, heard)
 	if got := table.Report(&Host{}, heard).Started; got != heard.UnixMilli() {
 		t.Errorf("started at %d, want %d", got, heard.UnixMilli())
 	}

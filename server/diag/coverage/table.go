@@ -166,18 +166,6 @@ func clientOf(g *dhcp.PacketSummary) uint32 {
 	return hash.Sum32() | 1
 }
 
-// Note is Asked for a caller that knows only the summary. Such a caller reports no answers, so its relay
-// agents count without a lease.
-func (t *Table) Note(in dhcp.Ingress, g dhcp.PacketSummary, at time.Time) {
-	t.Asked(in, g, at)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	k, _ := delivery.OriginOf(&in, &g)
-	if e := t.entryOf(k); e != nil {
-		e.NoLease = false
-	}
-}
-
 // Asked records a message that has reached this node.
 func (t *Table) Asked(in dhcp.Ingress, g dhcp.PacketSummary, at time.Time) {
 	k, ok := delivery.OriginOf(&in, &g)
