@@ -175,7 +175,7 @@ func (s *State) dispatchCluster(c Command) Result {
 		return s.putNode(c.Node)
 	case RemoveNode:
 		if i, known := s.findNode(c.ID); known && c.Sought && !s.nodes[i].Removed {
-			s.predecessor.addMember(s, s.nodes[i])
+			s.recovery.predecessor.addMember(s, s.nodes[i])
 		}
 		return s.removeNode(c.ID)
 	case ReplaceNode:

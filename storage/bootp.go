@@ -70,25 +70,26 @@ type SlowPool struct {
 func (s *State) awaitBOOTP(c *config.Compiled, since lease.Instant,
 	leaseIn func(*config.CompiledPool) lease.Seconds,
 ) {
-	s.slowPools = slices.Clone(s.slowPools) // A frozen state may share the list.
+	s.recovery.slowPools = slices.Clone(s.recovery.slowPools) // A frozen state may share the list.
 	for _, pool := range c.AllPools() {
 		span := leaseIn(pool)
 		if span == 0 || pool.Range.First.Is6() {
 			continue
 		}
 		until := endOfLease(&c.Booking, since, span)
-		i := slices.IndexFunc(s.slowPools, func(p SlowPool) bool { return p.Range == lease.Range(pool.Range) })
+		same := func(p SlowPool) bool { return p.Range == lease.Range(pool.Range) }
+		i := slices.IndexFunc(s.recovery.slowPools, same)
 		if i < 0 {
-			s.slowPools = append(s.slowPools, SlowPool{lease.Range(pool.Range), until})
+			s.recovery.slowPools = append(s.recovery.slowPools, SlowPool{lease.Range(pool.Range), until})
 			continue
 		}
-		s.slowPools[i].Until = max(s.slowPools[i].Until, until)
+		s.recovery.slowPools[i].Until = max(s.recovery.slowPools[i].Until, until)
 	}
 }
 
 // slowUntil returns the time until which an unknown BOOTP client may use a, or 0 if no such client can.
 func (s *State) slowUntil(a netip.Addr) (until lease.Instant) {
-	for _, p := range s.slowPools {
+	for _, p := range s.recovery.slowPools {
 		if p.Contains(a) {
 			until = max(until, p.Until)
 		}
@@ -98,7 +99,7 @@ func (s *State) slowUntil(a netip.Addr) (until lease.Instant) {
 
 // isSlow reports whether pool is still closed to new clients because of BOOTP clients.
 func (s *State) isSlow(pool *config.CompiledPool) bool {
-	return slices.ContainsFunc(s.slowPools, func(p SlowPool) bool {
+	return slices.ContainsFunc(s.recovery.slowPools, func(p SlowPool) bool {
 		return s.clock < p.Until && p.Contains(pool.Range.First) && p.Contains(pool.Range.Last)
 	})
 }

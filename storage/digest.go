@@ -160,7 +160,7 @@ func (s *State) appendSettled(b []byte) []byte {
 		b = appendText(b, section.write(s, nil))
 	}
 	b = s.calendar.Append(b)
-	return s.identity.second.append(s.predecessor.append(b))
+	return s.identity.second.append(s.recovery.predecessor.append(b))
 }
 
 // Check returns the invariants that s violates. It reads every lease, so it is meant for tests and the

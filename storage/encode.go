@@ -42,24 +42,24 @@ func writeIdentity(s *State, b []byte) []byte {
 	b = appendText(b, s.identity.caCert)
 	b = appendText(b, s.identity.caKey)
 	b = binary.AppendUvarint(b, uint64(s.level))
-	b = binary.AppendVarint(b, int64(s.recovery))
+	b = binary.AppendVarint(b, int64(s.recovery.until))
 	if s.before(feature.RecoveryProbes) {
 		return b
 	}
-	b = binary.AppendVarint(b, int64(s.doubt))
-	b = binary.AppendUvarint(b, uint64(len(s.slowPools)))
-	for _, p := range s.slowPools {
+	b = binary.AppendVarint(b, int64(s.recovery.doubt))
+	b = binary.AppendUvarint(b, uint64(len(s.recovery.slowPools)))
+	for _, p := range s.recovery.slowPools {
 		b = appendText(b, p.First.AsSlice())
 		b = appendText(b, p.Last.AsSlice())
 		b = binary.AppendVarint(b, int64(p.Until))
 	}
 	if !s.before(feature.Restore) {
-		b = s.waits.append(b)
+		b = s.recovery.waits.append(b)
 	}
 	if len(s.identity.uuid) > 0 {
 		b = appendText(b, s.identity.uuid)
 	}
-	for _, a := range s.reassigned { // Only a recovery adds any, and it begins by setting the uuid.
+	for _, a := range s.recovery.reassigned { // Only a recovery adds any, and it begins by setting the uuid.
 		b = appendText(b, a.AsSlice())
 	}
 	return b
@@ -67,7 +67,7 @@ func writeIdentity(s *State, b []byte) []byte {
 
 func parseIdentity(s *State, p *parser) {
 	s.identity = identity{clusterID: p.text(), caCert: p.octets(), caKey: p.octets()}
-	s.level, s.recovery = p.uint32(), lease.Instant(p.varint())
+	s.level, s.recovery.until = p.uint32(), lease.Instant(p.varint())
 	parseRecovery(s, p)
 	s.noteIdentity()
 }
@@ -77,20 +77,20 @@ func parseRecovery(s *State, p *parser) {
 	if s.before(feature.RecoveryProbes) {
 		return
 	}
-	s.doubt = lease.Instant(p.varint())
+	s.recovery.doubt = lease.Instant(p.varint())
 	for range p.count() {
-		s.slowPools = append(s.slowPools, SlowPool{
+		s.recovery.slowPools = append(s.recovery.slowPools, SlowPool{
 			lease.Range{First: p.addr(), Last: p.addr()}, lease.Instant(p.varint()),
 		})
 	}
 	if !s.before(feature.Restore) {
-		s.waits = parseWaits(p)
+		s.recovery.waits = parseWaits(p)
 	}
 	if len(p.rest) > 0 {
 		s.identity.uuid = p.octets()
 	}
 	for len(p.rest) > 0 {
-		s.reassigned = append(s.reassigned, p.addr())
+		s.recovery.reassigned = append(s.recovery.reassigned, p.addr())
 	}
 }
 

@@ -154,14 +154,16 @@ func (f *restoreForecast) leaseBehind(p *config.CompiledPool, until lease.Instan
 // leases. It may be used while s changes, because the lists of waits are never changed in place.
 func (s *State) onlyWaits() *State {
 	return &State{
-		level:       s.level,
-		clock:       s.clock,
-		config:      s.config,
-		recovery:    s.recovery,
-		waits:       s.waits,
-		slowPools:   s.slowPools,
-		predecessor: s.predecessor,
-		leases:      lease.NewTable(),
+		level:  s.level,
+		clock:  s.clock,
+		config: s.config,
+		recovery: recovery{
+			until:       s.recovery.until,
+			waits:       s.recovery.waits,
+			slowPools:   s.recovery.slowPools,
+			predecessor: s.recovery.predecessor,
+		},
+		leases: lease.NewTable(),
 	}
 }
 

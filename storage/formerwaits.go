@@ -41,7 +41,7 @@ func (s *State) awaitEstimates(c *config.Compiled) {
 		}
 	})
 	s.closeRanges(pools, subnets, s.out(c, c.UsualLease()))
-	s.doubt = max(s.doubt, s.out(c, c.LongestLease()))
+	s.recovery.doubt = max(s.recovery.doubt, s.out(c, c.LongestLease()))
 	s.awaitBOOTP(c, s.clock, c.BOOTPLease)
 }
 

@@ -42,19 +42,19 @@ func (v View) OldMembers() []OldMember {
 	if v.s.before(feature.TakeOverRecovery) && !v.s.awaitsOldClients() {
 		return nil
 	}
-	return slices.Clone(v.s.predecessor.members)
+	return slices.Clone(v.s.recovery.predecessor.members)
 }
 
 // LastRecovery returns the wall time at which the last recovery began to serve, or 0 if that is unknown.
 // tookOver is true if a take-over began it.
 func (v View) LastRecovery() (began int64, tookOver bool) {
-	return v.s.predecessor.began, v.s.predecessor.tookOver != 0
+	return v.s.recovery.predecessor.began, v.s.recovery.predecessor.tookOver != 0
 }
 
 // SetWarrant stores the warrant for the members of the old cluster with that ID. It is called after Prepare,
 // before the state is in a log.
 func (s *State) SetWarrant(clusterID string, warrant []byte) {
-	p := &s.predecessor
+	p := &s.recovery.predecessor
 	p.members = slices.Clone(p.members)
 	for i := range p.members {
 		if p.members[i].ClusterID == clusterID && !s.before(feature.TakeOverRecovery) {
@@ -87,7 +87,7 @@ type ForgetOldMembers struct{}
 func (ForgetOldMembers) command() {}
 
 func (s *State) forgetOldMembers() Result {
-	s.predecessor.members = nil
+	s.recovery.predecessor.members = nil
 	s.settled.changed()
 	return Result{}
 }
@@ -96,7 +96,7 @@ func (s *State) forgetOldMembers() Result {
 // seconds since 1970. The first leader of a restored cluster passes it on, so that the log judges the age of
 // the backup.
 func (v View) FirstCommand(wall int64) Command {
-	if v.s.predecessor.unjudged != 0 {
+	if v.s.recovery.predecessor.unjudged != 0 {
 		return v.Checkpoint(wall)
 	}
 	return Tick{}
@@ -105,7 +105,7 @@ func (v View) FirstCommand(wall int64) Command {
 // notePredecessor is called with the wall time of each checkpoint. The first call judges the backup, and the
 // first call after the recovery forgets what only the recovery needs.
 func (s *State) notePredecessor(wall int64) {
-	switch p := &s.predecessor; {
+	switch p := &s.recovery.predecessor; {
 	case p.unjudged != 0:
 		s.judgeBackup(wall)
 	case s.awaitsOldClients():
@@ -121,7 +121,7 @@ func (s *State) notePredecessor(wall int64) {
 // wentToAnother reports whether the old cluster booked address a of sub for another client after the restored
 // moment, and for so long that this client cannot have got the address since.
 func (c *linkClient) wentToAnother(sub *config.CompiledSubnet, a netip.Addr) bool {
-	all := c.s.predecessor.bookings
+	all := c.s.recovery.predecessor.bookings
 	i, found := slices.BinarySearchFunc(all, a, func(l lease.Lease, a netip.Addr) int {
 		return l.Addr.Compare(a)
 	})

@@ -11,10 +11,31 @@ import (
 	"port67/storage/lease"
 )
 
+// recovery holds what a cluster keeps after a restore or a take-over.
+type recovery struct {
+	// until is the time until which clients may hold addresses that this cluster does not know about. It
+	// is 0 if the cluster was never restored from a backup.
+	until lease.Instant
+	// waits holds the addresses for which the recovery ends earlier (level 4). It is never changed in place.
+	waits recoveryWaits
+	// doubt is the time until which unknown clients may hold leases that are longer than any known lease.
+	// Until then, an address is probed before a new client gets it (level 3).
+	doubt lease.Instant
+	// slowPools are the pools in which unknown clients may still use addresses after the recovery (level 3).
+	slowPools []SlowPool
+	// reassigned holds, in order, the addresses and the first addresses of prefixes whose reservations are
+	// newer than the backup. It is kept until the recovery ends (level 3).
+	reassigned []netip.Addr
+	// predecessor describes the nodes that this cluster has continued without.
+	predecessor predecessor
+	// evidence is empty except in a state that is being restored.
+	evidence restoreEvidence
+}
+
 // Revive is like Prepare for a cluster that serves from wall on, so its backup is judged at once.
 func (s *State) Revive(f Found, wall int64) Result {
 	r := s.Prepare(f, wall)
-	if r.Refusal == Granted && s.predecessor.unjudged != 0 {
+	if r.Refusal == Granted && s.recovery.predecessor.unjudged != 0 {
 		s.judgeBackup(wall)
 	}
 	return r
@@ -44,17 +65,17 @@ func (s *State) Prepare(f Found, wall int64) Result {
 		return refuse(WrongLevel, "a restore needs a node that supports feature level 4")
 	}
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
-	if s.predecessor.members = ViewOf(s).OldMembers(); !s.awaitsOldClients() {
-		s.predecessor.bookings = nil
+	if s.recovery.predecessor.members = ViewOf(s).OldMembers(); !s.awaitsOldClients() {
+		s.recovery.predecessor.bookings = nil
 	}
-	s.predecessor.began, s.predecessor.tookOver = 0, 0
-	s.predecessor.addMembers(s)
+	s.recovery.predecessor.began, s.recovery.predecessor.tookOver = 0, 0
+	s.recovery.predecessor.addMembers(s)
 	s.noteBackupLevel()
-	s.predecessor.progress = recoveryProgress{
+	s.recovery.predecessor.progress = recoveryProgress{
 		backupCluster: s.identity.clusterID, backupIndex: s.index, unusedRestore: true,
 	}
 	if f.Node.Level < feature.Recoveries {
-		s.predecessor.progress = recoveryProgress{}
+		s.recovery.predecessor.progress = recoveryProgress{}
 	}
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
@@ -76,14 +97,16 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	s.buckets, s.epoch = [lease.Buckets]NodeID{}, 0
 	if s.before(feature.FirmLeases) { // Such a node can store no predecessor.
 		s.judgeBackup(wall)
-		s.predecessor = predecessor{}
+		s.recovery.predecessor = predecessor{}
 	}
 	return s.putNode(f.Node)
 }
 
 // noteBackupLevel records the feature level of the old cluster, before a restore raises the level of s. The
 // backup of a restored cluster that has never served keeps the level of the first backup.
-func (s *State) noteBackupLevel() { s.predecessor.unjudged = cmp.Or(s.predecessor.unjudged, s.level) }
+func (s *State) noteBackupLevel() {
+	s.recovery.predecessor.unjudged = cmp.Or(s.recovery.predecessor.unjudged, s.level)
+}
 
 // revokeCertificates removes all client certificates, because they are valid only for the old cluster.
 func (s *State) revokeCertificates() {
@@ -125,17 +148,17 @@ const uncommittedMax lease.Instant = 60
 // that their log was current have taken over in a term. It returns false once that command is applied. wall
 // is the wall time in seconds since 1970.
 func (v View) AfterTakeOver(term uint64, wall int64) (Command, bool) {
-	due := !v.s.before(feature.TakeOverRecovery) && term > v.s.predecessor.tookOver
+	due := !v.s.before(feature.TakeOverRecovery) && term > v.s.recovery.predecessor.tookOver
 	return BeginRecovery{Term: term, Since: v.s.clock - min(v.s.clock, uncommittedMax), Wall: wall}, due
 }
 
 // beginRecovery treats the state like a backup that is restored now. The last entries before the take-over
 // may have been replaced on the other side, so their leases and reservations are uncertain.
 func (s *State) beginRecovery(c BeginRecovery) Result {
-	if c.Term <= s.predecessor.tookOver {
+	if c.Term <= s.recovery.predecessor.tookOver {
 		return Result{}
 	}
-	s.predecessor.tookOver, s.predecessor.began = c.Term, c.Wall
+	s.recovery.predecessor.tookOver, s.recovery.predecessor.began = c.Term, c.Wall
 	s.identity.uuid = s.known6.duid[2:]            // A snapshot has the reassigned addresses only after a UUID.
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
 	s.noteTakeOver()
@@ -154,7 +177,7 @@ func (s *State) beginRecovery(c BeginRecovery) Result {
 // awaitNewConfig extends the recovery for a new configuration c that may have been in force in the old
 // cluster: that of init --config, or a change after a take-over, which only the other side may have stored.
 func (s *State) awaitNewConfig(c *config.Compiled) {
-	switch p := &s.predecessor; {
+	switch p := &s.recovery.predecessor; {
 	case p.unjudged != 0 && !s.before(feature.Ceilings):
 		s.awaitCeilings(s.grantsUnder(c))
 	case p.progress.tookOverAt != 0 && s.awaitsOldClients():
@@ -219,7 +242,7 @@ func (s *State) out(c *config.Compiled, span lease.Seconds) lease.Instant {
 
 // recovering reports whether clients may hold addresses that this cluster does not know about, because it was
 // restored from a backup. For some addresses the recovery ends earlier: see closedUntil.
-func (s *State) recovering() bool { return s.clock < s.recovery }
+func (s *State) recovering() bool { return s.clock < s.recovery.until }
 
 // awaitsOldClients is like recovering, but includes BOOTP clients.
 func (s *State) awaitsOldClients() bool { return s.recovering() || len(ViewOf(s).SlowPools()) > 0 }
@@ -274,7 +297,7 @@ func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint
 // isReassigned reports whether the old cluster may have given a to another client than the one that it is
 // reserved for: the reservation is newer than the backup, or the restore has contested it.
 func (s *State) isReassigned(a netip.Addr) bool {
-	_, found := slices.BinarySearchFunc(s.reassigned, a, netip.Addr.Compare)
+	_, found := slices.BinarySearchFunc(s.recovery.reassigned, a, netip.Addr.Compare)
 	return found
 }
 
@@ -286,12 +309,12 @@ func (s *State) reassign(find func() []netip.Addr) {
 	}
 	var all []netip.Addr
 	if s.awaitsOldClients() {
-		all = slices.Concat(s.reassigned, find())
+		all = slices.Concat(s.recovery.reassigned, find())
 		slices.SortFunc(all, netip.Addr.Compare)
 		all = slices.Compact(all)
 	}
-	if len(all) != len(s.reassigned) {
-		s.reassigned = all
+	if len(all) != len(s.recovery.reassigned) {
+		s.recovery.reassigned = all
 		s.settled.changed()
 	}
 }

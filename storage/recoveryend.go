@@ -15,7 +15,7 @@ type recoveryProgress struct {
 	// No client has got a lease since the restore, or since the take-over.
 	unusedRestore, unusedTakeOver bool
 	// onlyTakeOver is true if the pools were open at the last take-over, so that the return of the absent
-	// members ends the recovery. earlierDoubt is State.doubt at that time.
+	// members ends the recovery. earlierDoubt is recovery.doubt at that time.
 	onlyTakeOver bool
 	earlierDoubt lease.Instant
 	// adoptsUntil is the time until which unknown leases may run, although an operator has ended the probes.
@@ -27,22 +27,22 @@ type recoveryProgress struct {
 // Unused reports whether the cluster has granted no lease since a restore, or since a take-over that began a
 // recovery. It may then be a drill, beside a cluster that serves the clients (design/backups.md#drills).
 func (v View) Unused() bool {
-	p := &v.s.predecessor.progress
+	p := &v.s.recovery.predecessor.progress
 	return p.unusedRestore || p.unusedTakeOver
 }
 
 // Backup returns the cluster ID and the log index of the state from which this cluster was restored, and
 // whether it has granted no lease since.
 func (v View) Backup() (cluster string, index uint64, unused bool) {
-	p := &v.s.predecessor.progress
+	p := &v.s.recovery.predecessor.progress
 	return p.backupCluster, p.backupIndex, p.unusedRestore
 }
 
 // noteUse is called for each lease that the log grants.
 func (s *State) noteUse() {
 	if ViewOf(s).Unused() {
-		s.predecessor.progress.unusedRestore = false
-		s.predecessor.progress.unusedTakeOver = false
+		s.recovery.predecessor.progress.unusedRestore = false
+		s.recovery.predecessor.progress.unusedTakeOver = false
 		s.settled.changed()
 	}
 }
@@ -52,10 +52,10 @@ func (s *State) noteTakeOver() {
 	if s.before(feature.Recoveries) {
 		return
 	}
-	p := &s.predecessor.progress
+	p := &s.recovery.predecessor.progress
 	p.unusedTakeOver = true
 	p.onlyTakeOver = !s.awaitsOldClients()
-	p.earlierDoubt = s.doubt
+	p.earlierDoubt = s.recovery.doubt
 	if s.before(feature.Ceilings) {
 		return
 	}
@@ -64,27 +64,27 @@ func (s *State) noteTakeOver() {
 
 // endRecovery opens all pools. The leases from the backup stay with their clients.
 func (s *State) endRecovery(c EndRecovery) Result {
-	p := &s.predecessor.progress
-	if c.TookOver != 0 && (c.TookOver != s.predecessor.tookOver || !p.onlyTakeOver) {
+	p := &s.recovery.predecessor.progress
+	if c.TookOver != 0 && (c.TookOver != s.recovery.predecessor.tookOver || !p.onlyTakeOver) {
 		return Result{}
 	}
-	s.recovery, s.waits = 0, nil
-	for _, pool := range s.slowPools {
-		s.doubt = max(s.doubt, pool.Until)
+	s.recovery.until, s.recovery.waits = 0, nil
+	for _, pool := range s.recovery.slowPools {
+		s.recovery.doubt = max(s.recovery.doubt, pool.Until)
 	}
-	s.slowPools, s.reassigned = nil, nil
+	s.recovery.slowPools, s.recovery.reassigned = nil, nil
 	switch {
 	case c.TookOver != 0:
 		// The probes continue, because all members may have returned from images of the same moment.
 		if s.before(feature.ReturnProbes) {
-			s.doubt = min(s.doubt, p.earlierDoubt)
+			s.recovery.doubt = min(s.recovery.doubt, p.earlierDoubt)
 		}
 		p.unusedTakeOver = false
 	case !c.Probe:
 		if !s.before(feature.Recoveries) {
-			p.adoptsUntil = max(p.adoptsUntil, s.doubt)
+			p.adoptsUntil = max(p.adoptsUntil, s.recovery.doubt)
 		}
-		s.doubt = 0
+		s.recovery.doubt = 0
 	}
 	s.settled.changed()
 	return Result{}
@@ -96,7 +96,8 @@ func (c *linkClient) renewsLostLease(b *Bind, k *candidate) bool {
 	s, l := c.s, &k.lease
 	renews := b.Mode == Renewing || b.Mode == Rebinding
 	switch {
-	case s.before(feature.Recoveries), s.clock >= max(s.doubt, s.predecessor.progress.adoptsUntil):
+	case s.before(feature.Recoveries),
+		s.clock >= max(s.recovery.doubt, s.recovery.predecessor.progress.adoptsUntil):
 		return false
 	case !renews && b.Mode != InitReboot, k.own, k.certainlyBookedForOther, !k.allowed:
 		return false

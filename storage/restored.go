@@ -20,7 +20,7 @@ type clockAnchor struct {
 // noteWall stores the wall time that a command carries, unless it is 0, or the backup's wall time is still
 // needed.
 func (s *State) noteWall(wall int64) {
-	if !s.before(feature.Restore) && wall > 0 && s.predecessor.unjudged == 0 {
+	if !s.before(feature.Restore) && wall > 0 && s.recovery.predecessor.unjudged == 0 {
 		s.dated = clockAnchor{s.clock, wall}
 	}
 }
@@ -82,7 +82,7 @@ func (d *clockAnchor) latest(wall int64, clock lease.Instant) lease.Instant {
 // A second call can only make more leases uncertain. Until the backup is judged, B keeps its value for that
 // call.
 func (s *State) keepBookings(latest lease.Instant) {
-	p := &s.predecessor
+	p := &s.recovery.predecessor
 	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
 		switch {
 		case l.FreeFrom() <= s.clock:
@@ -114,15 +114,15 @@ func (s *State) isFirmBooking(l *lease.Lease) bool {
 // judgeBackup decides which leases are certain, when the restored cluster first serves at wall time wall. The
 // configuration that it starts with may have been in force in the old cluster, too.
 func (s *State) judgeBackup(wall int64) {
-	if s.predecessor.unjudged < feature.FirmLeases {
+	if s.recovery.predecessor.unjudged < feature.FirmLeases {
 		s.distrustRevocable(s.config)
 	}
-	s.predecessor.unjudged = 0
+	s.recovery.predecessor.unjudged = 0
 	s.keepBookings(s.dated.latest(wall, s.clock))
 	s.dated = clockAnchor{}
 	s.noteWall(wall)
 	if !s.before(feature.TakeOverRecovery) {
-		s.predecessor.began = wall
+		s.recovery.predecessor.began = wall
 	}
 	s.settled.changed()
 }

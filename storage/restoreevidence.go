@@ -33,7 +33,7 @@ type restoreEvidence struct {
 // configuration in it, so the recovery lasts until these leases end. An address that the entry gives to
 // another client becomes uncertain, even if it is reserved.
 func (s *State) Foresee(e Entry) {
-	h := &s.restoreEvidence
+	h := &s.recovery.evidence
 	if h.future == nil && !h.gap {
 		h.future = s.clone()
 		h.gap = h.future == nil
@@ -49,7 +49,7 @@ func (s *State) Foresee(e Entry) {
 // ForeseeGap records that entries are missing before the next entry that is passed to Foresee.
 func (s *State) ForeseeGap() {
 	s.Foresee(Entry{})
-	s.restoreEvidence.gap = true
+	s.recovery.evidence.gap = true
 }
 
 // clone returns an independent copy of s, or nil if s cannot be stored.
@@ -72,7 +72,7 @@ func (s *State) foreseeCommand(c Command) {
 		}
 		if compiled, _, why := compile(c.Config, Level); why == "" {
 			s.allowForConfig(compiled)
-			s.restoreEvidence.proposed = compiled
+			s.recovery.evidence.proposed = compiled
 		}
 	case Bind:
 		s.foreseeLease(c.Addr, c.Bits, c.Client.Key, c.AskedLease)
@@ -96,7 +96,7 @@ func (s *State) foreseeLease(a netip.Addr, bits uint8, client lease.Key, asked l
 	if asked != 0 {
 		s.foreseeRequest(asked)
 	}
-	if l, _ := s.leases.Get(a); s.restoreEvidence.gap && a.IsValid() && l.Client != client {
+	if l, _ := s.leases.Get(a); s.recovery.evidence.gap && a.IsValid() && l.Client != client {
 		s.contest(a, bits)
 	}
 }
@@ -110,7 +110,7 @@ func (s *State) foreseeRequest(asked lease.Seconds) {
 		everywhere = s.out(s.config, min(asked, s.config.Ceilings.Highest().Asked))
 		s.closeAll(everywhere)
 	}
-	h := &s.restoreEvidence
+	h := &s.recovery.evidence
 	inForce := h.configInForce()
 	if inForce == nil || inForce == h.awaited.config && asked <= h.awaited.asked {
 		return
@@ -137,7 +137,7 @@ func (s *State) contest(a netip.Addr, bits uint8) {
 		s.distrust(l)
 	}
 	if reserved, _ := s.reservedFor(&lease.Lease{Addr: a, Bits: bits}); reserved {
-		s.restoreEvidence.contested = append(s.restoreEvidence.contested, a)
+		s.recovery.evidence.contested = append(s.recovery.evidence.contested, a)
 	}
 }
 
@@ -149,16 +149,16 @@ func (s *State) allowForConfig(c *config.Compiled) {
 	if grants.level < feature.FirmLeases {
 		s.distrustRevocable(c)
 	}
-	s.restoreEvidence.contested = slices.Concat(s.restoreEvidence.contested, c.Reassigned(s.config),
+	s.recovery.evidence.contested = slices.Concat(s.recovery.evidence.contested, c.Reassigned(s.config),
 		s.overlapped(c))
 }
 
 // allowFor allows for the members, the clock and the stored reservations of another state of the old cluster.
 func (s *State) allowFor(other *State) {
-	s.predecessor.addMembers(other)
+	s.recovery.predecessor.addMembers(other)
 	s.dated = s.dated.later(other.dated)
 	for _, w := range other.ended.All() {
-		s.restoreEvidence.contested = append(s.restoreEvidence.contested, w.Addr)
+		s.recovery.evidence.contested = append(s.recovery.evidence.contested, w.Addr)
 	}
 	if other.reservations.Revision == s.reservations.Revision {
 		return
@@ -166,7 +166,7 @@ func (s *State) allowFor(other *State) {
 	for r := range s.reservations.All(0) {
 		o, ok := other.reservations.At(r.Address)
 		if !ok || !config.FromRecord(&o).SameClient(config.FromRecord(&r)) {
-			s.restoreEvidence.contested = append(s.restoreEvidence.contested, r.Address)
+			s.recovery.evidence.contested = append(s.recovery.evidence.contested, r.Address)
 		}
 	}
 }
@@ -174,14 +174,14 @@ func (s *State) allowFor(other *State) {
 // allowForLeases contests each address that s has booked or reserved for one client, and future has given to
 // another. It keeps the bookings of future, because only their clients can renew these addresses.
 func (s *State) allowForLeases(future *State) {
-	s.predecessor.bookings = nil
+	s.recovery.predecessor.bookings = nil
 	for o := range future.leases.All(netip.Addr{}) {
 		l, _ := s.leases.At(o.Addr, o.Bits, s.clock)
 		if l.Client == o.Client && l.Booked == o.Booked && s.isFirmBooking(&l) || o.Booked == 0 {
 			continue
 		}
-		if !s.restoreEvidence.gap && future.isFirmBooking(&o) {
-			s.predecessor.bookings = append(s.predecessor.bookings, o)
+		if !s.recovery.evidence.gap && future.isFirmBooking(&o) {
+			s.recovery.predecessor.bookings = append(s.recovery.predecessor.bookings, o)
 		}
 		// In IPv6, the systems that match one reservation are separate clients.
 		_, forHolder := s.reservedFor(&o)
@@ -190,7 +190,8 @@ func (s *State) allowForLeases(future *State) {
 		}
 		s.contest(o.Addr, o.Bits)
 		if o.BOOTP && o.Reusable > s.slowUntil(o.Addr) { // It had a reservation that s lacks.
-			s.slowPools = append(s.slowPools, SlowPool{lease.Range{First: o.Addr, Last: o.Addr}, o.Reusable})
+			slow := SlowPool{lease.Range{First: o.Addr, Last: o.Addr}, o.Reusable}
+			s.recovery.slowPools = append(s.recovery.slowPools, slow)
 		}
 	}
 }
@@ -198,7 +199,7 @@ func (s *State) allowForLeases(future *State) {
 // useRestoreEvidence applies all that the restore has read besides s, and returns the latest cluster time in
 // it.
 func (s *State) useRestoreEvidence() (clock lease.Instant) {
-	h := &s.restoreEvidence
+	h := &s.recovery.evidence
 	seen := s.config
 	for _, other := range h.earlier {
 		if s.allowFor(other); other.config != nil && other.config != seen {

@@ -81,8 +81,7 @@ func (s *State) Freeze() Frozen {
 		settled: State{
 			identity: s.identity, level: s.level, revision: s.revision, text: s.text,
 			history:  s.history, // never changed in place
-			recovery: s.recovery, doubt: s.doubt, slowPools: s.slowPools, reassigned: s.reassigned,
-			waits: s.waits, dated: s.dated, predecessor: s.predecessor, sources: s.sources, ended: s.ended,
+			recovery: s.recovery, dated: s.dated, sources: s.sources, ended: s.ended,
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses, calendar: s.calendar,
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 		},
@@ -122,7 +121,7 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	if b := f.settled.dated.append(nil); len(b) > 0 {
 		w.section(datedSection, b)
 	}
-	if b := f.settled.predecessor.append(nil); len(b) > 0 {
+	if b := f.settled.recovery.predecessor.append(nil); len(b) > 0 {
 		w.section(predecessorSection, b)
 	}
 	if b := f.settled.identity.second.append(nil); len(b) > 0 {
@@ -313,7 +312,7 @@ func (r *restorer) take(name string, payload []byte) error {
 	case name == datedSection && r.settled == len(settled):
 		r.state.dated = clockAnchor{lease.Instant(p.varint()), p.varint()}
 	case name == predecessorSection && r.settled == len(settled):
-		r.state.predecessor = parsePredecessor(&p)
+		r.state.recovery.predecessor = parsePredecessor(&p)
 	case name == authoritySection && r.settled == len(settled):
 		r.state.identity.second = secondAuthority{p.octets(), p.octets()}
 	case name == endedSection && r.settled == len(settled):

@@ -45,13 +45,13 @@ func (w *world) snapshot() []byte {
 func everything(t testing.TB) *State {
 	s := New()
 	fill(t, reflect.ValueOf(&s.identity).Elem())
-	s.clock, s.index, s.anomalies, s.level, s.epoch, s.revision, s.recovery, s.doubt = 2_000_000, 77, 3, Level, 5, 9, 2_000_100, 2_000_200
-	s.slowPools = []SlowPool{{lease.Range{First: addr("10.67.0.30"), Last: addr("10.67.0.39")}, lease.Never}}
-	s.reassigned, s.waits, s.dated = []netip.Addr{addr("10.67.0.30"), addr("2001:db8:67::30")}, recoveryWaits{{addr("10.67.0.10"), 67}}, clockAnchor{67, 68}
+	s.clock, s.index, s.anomalies, s.level, s.epoch, s.revision, s.recovery.until, s.recovery.doubt = 2_000_000, 77, 3, Level, 5, 9, 2_000_100, 2_000_200
+	s.recovery.slowPools = []SlowPool{{lease.Range{First: addr("10.67.0.30"), Last: addr("10.67.0.39")}, lease.Never}}
+	s.recovery.reassigned, s.recovery.waits, s.dated = []netip.Addr{addr("10.67.0.30"), addr("2001:db8:67::30")}, recoveryWaits{{addr("10.67.0.10"), 67}}, clockAnchor{67, 68}
 	for i := range s.buckets {
 		s.buckets[i] = NodeID(fmt.Sprint("node ", i%3))
 	}
-	s.predecessor = predecessor{4, []OldMember{{"old", "ca", "n1", "n1:1", "warrant"}}, []lease.Lease{{Addr: addr("10.67.0.31"), Client: "c", Status: lease.Bound}}, 67, 68, recoveryProgress{"old", 71, true, false, true, 69, 70, 71}}
+	s.recovery.predecessor = predecessor{4, []OldMember{{"old", "ca", "n1", "n1:1", "warrant"}}, []lease.Lease{{Addr: addr("10.67.0.31"), Client: "c", Status: lease.Bound}}, 67, 68, recoveryProgress{"old", 71, true, false, true, 69, 70, 71}}
 	s.nodes = make([]Node, 1)
 	fill(t, reflect.ValueOf(&s.nodes[0]).Elem())
 	s.tokens = make([]Token, 1)
@@ -111,7 +111,7 @@ func local() map[string]string {
 		"own":           "follows from nodes",
 		"ownership":     "follows from nodes and buckets",
 		"known6":        "follows from identity",
-		"trace":         "only a copy for readers has one", "restoreEvidence": "only a state that is being restored has any",
+		"trace":         "only a copy for readers has one", "recovery.evidence": "only a state that is being restored has any",
 		"config":      "compared as text",
 		"leases":      "compared by their sum and by Check",
 		"zonesDigest": "a cache of the digest", "receiversDigest": "the same", "sourcesDigest": "the same",
@@ -119,19 +119,28 @@ func local() map[string]string {
 	}
 }
 
+// fieldsOf returns the fields of s by name. The fields of the recovery count singly.
+func fieldsOf(s *State) map[string]reflect.Value {
+	out := map[string]reflect.Value{}
+	for prefix, part := range map[string]any{"": s, "recovery.": &s.recovery} {
+		for field, v := range reflect.ValueOf(part).Elem().Fields() {
+			out[prefix+field.Name] = reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
+		}
+	}
+	delete(out, "recovery")
+	return out
+}
+
 // TestEverything_P14 fails when a field of State, Node, Token, Revision or Lease is forgotten in snapshots.
 func TestEverything_P14(t *testing.T) {
 	s := everything(t)
 	w := world{t: t, s: s}
 	got := w.restored().s
-	want, have := reflect.ValueOf(s).Elem(), reflect.ValueOf(got).Elem()
-	for i := range want.NumField() {
-		name := want.Type().Field(i).Name
+	have := fieldsOf(got)
+	for name, a := range fieldsOf(s) {
 		if _, ok := local()[name]; ok {
 			continue
 		}
-		a := reflect.NewAt(want.Field(i).Type(), want.Field(i).Addr().UnsafePointer()).Elem()
-		b := reflect.NewAt(have.Field(i).Type(), have.Field(i).Addr().UnsafePointer()).Elem()
 		if a.IsZero() {
 			t.Errorf("field %s: everything leaves it empty", name)
 		}
@@ -149,7 +158,7 @@ func TestEverything_P14(t *testing.T) {
 			continue
 		}
 		opts := cmp.Options{cmp.Comparer(func(a, b *lease.Calendar) bool { return reflect.DeepEqual(a, b) }), cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, recoveryProgress{}, zone.Serials{}, pinned.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
-		if diff := cmp.Diff(a.Interface(), b.Interface(), opts); diff != "" {
+		if diff := cmp.Diff(a.Interface(), have[name].Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
 	}
@@ -169,29 +178,29 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 	base := everything(t).Digest()
 	changes := map[string]func(*State){
 		"ended": func(s *State) { s.setEnded(pinned.Waits{}) },
-		"clock": func(s *State) { s.clock++ }, "dated": func(s *State) { s.dated.wall++ }, "waits": func(s *State) { s.waits[0].until++ },
+		"clock": func(s *State) { s.clock++ }, "dated": func(s *State) { s.dated.wall++ }, "recovery.waits": func(s *State) { s.recovery.waits[0].until++ },
 		"anomalies": func(s *State) { s.anomalies++ }, "level": func(s *State) { s.level++ },
 		"calendar": func(s *State) { s.calendar = s.calendar.Note(68, 1) },
 		"declines": func(s *State) { s.declines[0].at++ },
 		"identity": func(s *State) { s.identity.caKey[0]++ },
-		"revision": func(s *State) { s.revision++ }, "recovery": func(s *State) { s.recovery++ }, "doubt": func(s *State) { s.doubt++ }, "slowPools": func(s *State) { s.slowPools[0].Until-- },
-		"reassigned":   func(s *State) { s.reassigned = s.reassigned[:1] },
-		"text":         func(s *State) { s.text[0]++ },
-		"formers":      func(s *State) { s.formers[0].until++ },
-		"history":      func(s *State) { s.history[0].Wall++ },
-		"buckets":      func(s *State) { s.buckets[200] = "x" },
-		"epoch":        func(s *State) { s.epoch++ },
-		"nodes":        func(s *State) { s.nodes[0].Drained = false },
-		"tokens":       func(s *State) { s.tokens[0].UsedBy = "x" },
-		"trail":        func(s *State) { s.trail.Add(access.Record{}) },
-		"access":       func(s *State) { s.access.Delete("text 0") },
-		"term":         func(s *State) { s.zones.Term++ },
-		"zones":        func(s *State) { s.zones.Put(zone.Record{Addr: addr("10.67.0.12"), Name: "y.example.org"}) },
-		"keys":         func(s *State) { s.zones.Keys[0].Secret[0]++ },
-		"trouble":      func(s *State) { s.zones.Troubles[0].Why = "" },
-		"leases":       func(s *State) { s.leases.Delete(addr("10.67.0.12")) },
-		"drainCauses":  func(s *State) { s.drainCauses = nil },
-		"reservations": func(s *State) { s.reservations.Delete(3) }, "predecessor": func(s *State) { s.predecessor.unjudged = 0 },
+		"revision": func(s *State) { s.revision++ }, "recovery.until": func(s *State) { s.recovery.until++ }, "recovery.doubt": func(s *State) { s.recovery.doubt++ }, "recovery.slowPools": func(s *State) { s.recovery.slowPools[0].Until-- },
+		"recovery.reassigned": func(s *State) { s.recovery.reassigned = s.recovery.reassigned[:1] },
+		"text":                func(s *State) { s.text[0]++ },
+		"formers":             func(s *State) { s.formers[0].until++ },
+		"history":             func(s *State) { s.history[0].Wall++ },
+		"buckets":             func(s *State) { s.buckets[200] = "x" },
+		"epoch":               func(s *State) { s.epoch++ },
+		"nodes":               func(s *State) { s.nodes[0].Drained = false },
+		"tokens":              func(s *State) { s.tokens[0].UsedBy = "x" },
+		"trail":               func(s *State) { s.trail.Add(access.Record{}) },
+		"access":              func(s *State) { s.access.Delete("text 0") },
+		"term":                func(s *State) { s.zones.Term++ },
+		"zones":               func(s *State) { s.zones.Put(zone.Record{Addr: addr("10.67.0.12"), Name: "y.example.org"}) },
+		"keys":                func(s *State) { s.zones.Keys[0].Secret[0]++ },
+		"trouble":             func(s *State) { s.zones.Troubles[0].Why = "" },
+		"leases":              func(s *State) { s.leases.Delete(addr("10.67.0.12")) },
+		"drainCauses":         func(s *State) { s.drainCauses = nil },
+		"reservations":        func(s *State) { s.reservations.Delete(3) }, "recovery.predecessor": func(s *State) { s.recovery.predecessor.unjudged = 0 },
 		"given":     func(s *State) { s.reservations.Last++ },
 		"receivers": func(s *State) { s.receivers.Receivers[0].Dropped++ }, "sources": func(s *State) { s.sources[0].Status.Losses++ },
 		"moved":   func(s *State) { s.leases.Advance(s.clock, 1) },
@@ -199,9 +208,7 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 		"counted": func(s *State) { s.leases.SetCounted(addr("10.67.0.4"), true) },
 		"whole":   func(s *State) { s.leases.SetCounted(addr("10.67.0.3"), false) },
 	}
-	typ := reflect.TypeFor[State]()
-	for i := range typ.NumField() {
-		name := typ.Field(i).Name
+	for name := range fieldsOf(New()) {
 		_, isLocal := local()[name]
 		if _, ok := changes[name]; !ok && !isLocal && name != "index" {
 			t.Errorf("field %s: say here how it shows in the digest", name)

@@ -97,25 +97,9 @@ type State struct {
 	nodes    []Node             // sorted by ID; call noteNodes after a change
 	tokens   []Token            // sorted by Hash
 	formers  []formerIdentifier // former server identifiers, oldest first
-	// recovery is the time until which clients may hold addresses that this cluster does not know about. It
-	// is 0 if the cluster was never restored from a backup.
-	recovery lease.Instant
-	// waits holds the addresses for which the recovery ends earlier (level 4). It is never changed in place.
-	waits recoveryWaits
-	// doubt is the time until which unknown clients may hold leases that are longer than any known lease.
-	// Until then, an address is probed before a new client gets it (level 3).
-	doubt lease.Instant
-	// slowPools are the pools in which unknown clients may still use addresses after the recovery (level 3).
-	slowPools []SlowPool
-	// reassigned holds, in order, the addresses and the first addresses of prefixes whose reservations are
-	// newer than the backup. It is kept until the recovery ends (level 3).
-	reassigned []netip.Addr
-	// predecessor describes the nodes that this cluster has continued without.
-	predecessor predecessor
 	// calendar holds the dates of past instants (level 7).
 	calendar *lease.Calendar
-	// restoreEvidence is empty except in a state that is being restored.
-	restoreEvidence restoreEvidence
+	recovery recovery
 
 	// own maps each address of a current member to that member. It is derived from nodes.
 	own map[netip.Addr]NodeID

@@ -10,7 +10,7 @@ import (
 // then have continued with the current settings. Like Foresee, it is only for a state that is passed to
 // Prepare.
 func (s *State) NoteUncommitted() {
-	s.restoreEvidence.earlier = append(s.restoreEvidence.earlier, &State{
+	s.recovery.evidence.earlier = append(s.recovery.evidence.earlier, &State{
 		identity: s.identity, nodes: s.nodeList(), dated: s.dated, config: s.config,
 		reservations: s.reservations.Copy(),
 	})

@@ -289,12 +289,12 @@ func (v View) Recovery() lease.Instant {
 	if !v.s.recovering() {
 		return 0
 	}
-	return v.s.recovery
+	return v.s.recovery.until
 }
 
 // SlowPools returns the pools in which the recovery lasts longer, because BOOTP clients get addresses there.
 func (v View) SlowPools() (all []SlowPool) {
-	for _, p := range v.s.slowPools {
+	for _, p := range v.s.recovery.slowPools {
 		if v.s.clock < p.Until {
 			all = append(all, p)
 		}
@@ -309,10 +309,10 @@ func (v View) IsSlow(p *config.CompiledPool) bool { return v.s.isSlow(p) }
 // Until then, a node probes an address before offering it to a new client. It returns 0 if that time has
 // passed or there was no restore.
 func (v View) Doubt() lease.Instant {
-	if v.s.clock >= v.s.doubt {
+	if v.s.clock >= v.s.recovery.doubt {
 		return 0
 	}
-	return v.s.doubt
+	return v.s.recovery.doubt
 }
 
 // Digest returns the digest of the state.

@@ -92,7 +92,7 @@ type oldGrants struct {
 
 // grantsUnder returns the grants that the old cluster may have made under c, for a recovery that begins now.
 func (s *State) grantsUnder(c *config.Compiled) oldGrants {
-	return oldGrants{config: c, level: cmp.Or(s.predecessor.unjudged, s.level), end: s.clock}
+	return oldGrants{config: c, level: cmp.Or(s.recovery.predecessor.unjudged, s.level), end: s.clock}
 }
 
 // longest returns the longest lease time among g for addresses with the Ceiling c.
@@ -121,7 +121,7 @@ func (s *State) awaitCeilings(g oldGrants) {
 		ranges = append(ranges, rangeWait{span.Range, endOfLease(booking, g.end, g.longest(span.Ceiling))})
 	}
 	s.closeRanges(ranges, nil, endOfLease(booking, g.end, g.longest(table.Highest())))
-	s.doubt = max(s.doubt, endOfLease(booking, g.end, table.Highest().Asked))
+	s.recovery.doubt = max(s.recovery.doubt, endOfLease(booking, g.end, table.Highest().Asked))
 	s.awaitBOOTP(g.config, g.end, func(p *config.CompiledPool) lease.Seconds {
 		return table.At(p.Range.First).BOOTP
 	})
@@ -152,7 +152,7 @@ func (s *State) closeRanges(inner, outer []rangeWait, elsewhere lease.Instant) {
 		bounds = append(bounds, r.First, r.Last.Next())
 		longest = max(longest, r.until)
 	}
-	for _, one := range s.waits {
+	for _, one := range s.recovery.waits {
 		bounds = append(bounds, one.from)
 	}
 	waits := newWaits(bounds)
@@ -164,9 +164,9 @@ func (s *State) closeRanges(inner, outer []rangeWait, elsewhere lease.Instant) {
 		earlier := s.closedUntil(w.from, 0) // By an earlier recovery, or by another configuration.
 		w.until = max(earlier, cmp.Or(w.until, ofOuter[i].until, longest))
 	}
-	s.waits = waits
-	s.recovery = max(s.recovery, longest)
-	s.doubt = max(s.doubt, s.recovery)
+	s.recovery.waits = waits
+	s.recovery.until = max(s.recovery.until, longest)
+	s.recovery.doubt = max(s.recovery.doubt, s.recovery.until)
 }
 
 // raise makes the waits in each range last at least as long as that of the range. A wait begins at the first
@@ -231,9 +231,9 @@ func (r runningLeases) note(c *config.Compiled, l *lease.Lease) {
 
 // closeAll closes every address at least until the given time.
 func (s *State) closeAll(until lease.Instant) {
-	s.recovery, s.waits = max(s.recovery, until), slices.Clone(s.waits)
-	for i := range s.waits {
-		s.waits[i].until = max(s.waits[i].until, until)
+	s.recovery.until, s.recovery.waits = max(s.recovery.until, until), slices.Clone(s.recovery.waits)
+	for i := range s.recovery.waits {
+		s.recovery.waits[i].until = max(s.recovery.waits[i].until, until)
 	}
 }
 
@@ -243,7 +243,7 @@ func (s *State) closedUntil(a netip.Addr, bits uint8) lease.Instant {
 	if !s.recovering() {
 		return 0
 	}
-	return s.waits.latest(lease.Range{First: a, Last: lease.LastOf(a, bits)}, s.recovery)
+	return s.recovery.waits.latest(lease.Range{First: a, Last: lease.LastOf(a, bits)}, s.recovery.until)
 }
 
 // poolWait returns the time until which DHCP clients of the old cluster may use an address of pool. A pool
@@ -251,14 +251,14 @@ func (s *State) closedUntil(a netip.Addr, bits uint8) lease.Instant {
 // addresses one by one. A prefix pool does not wait for the subnets that it excludes.
 func (s *State) poolWait(pool *config.CompiledPool) (until lease.Instant) {
 	if !pool.Subnet.Delegates || s.before(feature.Ceilings) {
-		return s.waits.latest(lease.Range(pool.Range), s.recovery)
+		return s.recovery.waits.latest(lease.Range(pool.Range), s.recovery.until)
 	}
 	var excluded []lease.Range
 	for _, r := range pool.Subnet.Exclude {
 		excluded = append(excluded, lease.Range(r))
 	}
 	for _, r := range lease.Range(pool.Range).Cut(excluded, pool.Length) {
-		until = max(until, s.waits.latest(r, s.recovery))
+		until = max(until, s.recovery.waits.latest(r, s.recovery.until))
 	}
 	return until
 }
