@@ -89,12 +89,12 @@ func TestDamage_ANodeAloneSaysWhatIsMissingAndWhatToDo(t *testing.T) {
 
 	// An operator who accepts the loss continues with the readable data, and still no address goes to two
 	// clients.
-	old, err := Salvage(m.dir)
+	old, err := ReadFolder(m.dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	next := newMember(t, "n1")
-	if _, err := Revive(next.dir, next.info, nil, old); err != nil {
+	if _, err := Revive(next.dir, next.info, nil, old.State); err != nil {
 		t.Fatal(err)
 	}
 	next.start()
@@ -195,7 +195,7 @@ func judge(t *testing.T, m *member, what string) {
 	var said transcript
 	log := slog.New(slog.NewTextHandler(&said, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	node, err := Open(Options{
-		Dir: m.dir, Node: m.info, AllowSlowDisk: true, Listener: m.listen, Timing: quick(), Logger: log,
+		Dir: m.dir, Node: m.info, AllowSlowDisk: true, Listen: m.peerPort, Timing: quick(), Logger: log,
 	})
 	if err != nil {
 		t.Logf("%s: %v", what, err)

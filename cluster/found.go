@@ -66,12 +66,6 @@ func Revive(dir string, info NodeInfo, first *FirstConfig, old *storage.State) (
 // ReadFolder returns everything that the data folder of a stopped node contains, for Revive.
 func ReadFolder(dir string) (salvage.Result, error) { return salvage.Read(dir, commitMax) }
 
-// Salvage is like ReadFolder, but does not report damage.
-func Salvage(dir string) (*storage.State, error) {
-	r, err := ReadFolder(dir)
-	return r.State, err
-}
-
 func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.State,
 ) (founded FoundResult, err error) {
 	if err := info.check(); err != nil {

@@ -80,11 +80,11 @@ func (m *member) stopsBecause(why string) {
 func (m *member) hasOnDisk(i int) {
 	m.t.Helper()
 	_ = m.kill()
-	s, err := Salvage(m.dir)
+	s, err := ReadFolder(m.dir)
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	if _, has := storage.ViewOf(s).Lease(bind(i).Addr); !has {
+	if _, has := storage.ViewOf(s.State).Lease(bind(i).Addr); !has {
 		m.t.Errorf("%s has lost the lease of client %d", m.info.Name, i)
 	}
 }

@@ -140,7 +140,7 @@ func (l *testLog) Write(p []byte) (int, error) {
 func (m *member) start() {
 	m.t.Helper()
 	o := m.options
-	o.Dir, o.Node, o.AllowSlowDisk, o.Listener = m.dir, m.info, true, m.listen
+	o.Dir, o.Node, o.AllowSlowDisk, o.Listen = m.dir, m.info, true, m.peerPort
 	if o.Timing == (Timing{}) {
 		o.Timing = quick()
 	}
@@ -322,3 +322,6 @@ func (m *member) mustPropose(c storage.Command) storage.Result {
 		}
 	}
 }
+
+// peerPort implements Options.Listen with the port that m has already opened.
+func (m *member) peerPort(_, _ string) (net.Listener, error) { return m.listen, nil }

@@ -175,13 +175,10 @@ func Open(o Options) (n *Node, err error) {
 		n.gauge.Synced(took)
 	})
 	undo = append(undo, n.data.store.Close)
-	listener := o.Listener
-	if listener == nil {
-		listener, err = o.listen("tcp", o.Node.PeerListen)
-		if err != nil {
-			return nil, fmt.Errorf("peer port: %w; set another address in peer.listen, or stop the program "+
-				"that uses it", err)
-		}
+	listener, err := o.listen("tcp", o.Node.PeerListen)
+	if err != nil {
+		return nil, fmt.Errorf("peer port: %w; set another address in peer.listen, or stop the program "+
+			"that uses it", err)
 	}
 	undo = append(undo, listener.Close)
 	if err := n.startRaft(listener, o); err != nil {

@@ -132,9 +132,7 @@ type Options struct {
 
 	// Clock reads the machine's clocks.
 	Clock clustertime.Clock
-	// Listener is used instead of listening on Node.PeerListen.
-	Listener net.Listener
-	// Listen opens the peer port if there is no Listener; nil: net.Listen.
+	// Listen opens the peer port; nil: net.Listen.
 	Listen func(network, address string) (net.Listener, error)
 	// Dial connects to a peer port; nil: over the machine's network.
 	Dial trust.DialFunc

@@ -135,7 +135,7 @@ func TestRevive_P1_RefusesBesideTheOldCluster(t *testing.T) {
 		eventually(t, "leadership", func() bool { return m.leader.current().ready })
 	}
 	open := func() error {
-		_, err := Open(Options{Dir: m.dir, Node: m.info, AllowSlowDisk: true, Listener: m.listen, Timing: quick()})
+		_, err := Open(Options{Dir: m.dir, Node: m.info, AllowSlowDisk: true, Listen: m.peerPort, Timing: quick()})
 		return err
 	}
 	_, err := Revive(m.dir, m.info, nil, early)
@@ -191,9 +191,9 @@ func TestRevive_P1_NeverStopsAWorkingCluster(t *testing.T) {
 	t.Parallel()
 	old, m := found(t), newMember(t, "new")
 	_ = old.kill()
-	backup, err := Salvage(old.dir)
+	backup, err := ReadFolder(old.dir)
 	if err == nil {
-		_, err = Revive(m.dir, m.info, nil, backup)
+		_, err = Revive(m.dir, m.info, nil, backup.State)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -60,13 +60,13 @@ func TestSurvivor_EventsAfterARestore(t *testing.T) {
 	t.Parallel()
 	lost := found(t)
 	_ = lost.kill()
-	old, err := Salvage(lost.dir)
+	old, err := ReadFolder(lost.dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	first := newMember(t, "n1")
 	first.options.HistoryMax = 1 << 24
-	if _, err := Revive(first.dir, first.info, nil, old); err != nil {
+	if _, err := Revive(first.dir, first.info, nil, old.State); err != nil {
 		t.Fatal(err)
 	}
 	first.start()

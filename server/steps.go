@@ -118,7 +118,7 @@ func (s *Server) awaitTurn(ctx context.Context, r *record, p dhcp.Path) outcome.
 	}
 	s.turns.Rest()
 	defer s.turns.Resume(false)
-	if !s.peers.AwaitRest(ctx, r.exchange, r.in.Heard, p, r.turn.Ahead, r.in.stoodBy) {
+	if !s.peers.Await(ctx, r.exchange, r.in.Heard, p, r.turn.Ahead, r.in.stoodBy) {
 		return 0
 	}
 	moved := s.roles(s.clock.Now()) != r.roles

@@ -227,11 +227,6 @@ func (p *Port) closeAll() {
 }
 
 // Dial calls node want (a UUID; empty: any node of the cluster) at addr with one of the protocols.
-func (p *Port) Dial(ctx context.Context, addr, want, proto string) (net.Conn, error) {
-	return p.identity.Dial(ctx, addr, want, proto)
-}
-
-// Dial calls node want (a UUID; empty: any node of the cluster) at addr with one of the protocols.
 func (k *NodeIdentity) Dial(ctx context.Context, addr, want, proto string) (net.Conn, error) {
 	raw, err := DialTCP(ctx, addr)
 	if err != nil {

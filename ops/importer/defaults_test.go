@@ -81,7 +81,14 @@ func checkOnlyNamed(t *testing.T, in *kea.Imported) {
 			t.Errorf("got\n%swant no %s", text, key)
 		}
 	}
-	in.Config.DropLabels()
+	for i := range in.Config.Subnets { // Names, notes and Kea IDs need a higher level, but do not affect clients.
+		s := &in.Config.Subnets[i]
+		s.About = config.About{}
+		s.KeaID = 0
+		for j := range s.Pools {
+			s.Pools[j].About = config.About{}
+		}
+	}
 	if level, _ := in.Config.Level(); level > 1 {
 		t.Errorf("got feature level %d, want 1", level)
 	}

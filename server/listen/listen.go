@@ -149,11 +149,11 @@ type Listener struct {
 	overflowed atomic.Int64 // when the kernel was last found to have dropped requests, in Unix nanoseconds
 
 	noQuorum  bool                 // the last call was HoldWithoutQuorum
-	claims    map[netip.Addr]claim // only Hold uses it
+	claims    map[netip.Addr]claim // only hold uses it
 	contested atomic.Pointer[map[netip.Addr]string]
-	held      atomic.Pointer[map[netip.Addr]bool] // the service addresses that Hold assigns
+	held      atomic.Pointer[map[netip.Addr]bool] // the service addresses that hold assigns
 
-	holdings  map[netip.Addr]*serviceAddress // only Hold uses it
+	holdings  map[netip.Addr]*serviceAddress // only hold uses it
 	reading   sync.Mutex                     // serializes dispatch, and guards the senders
 	panics    ratelog.Limiter                // keyed by the text of the panic
 	perMinute *slog.Logger                   // opt.Log for warnings that can repeat

@@ -21,7 +21,7 @@ const (
 	// serviceLifetime is the lifetime of a service address in seconds. The kernel removes an address that is
 	// not renewed, so a node that hangs or dies loses it after that time.
 	serviceLifetime = 3
-	// renewEvery is the interval at which Hold renews its addresses.
+	// renewEvery is the interval at which hold renews its addresses.
 	renewEvery = time.Second
 	// announcements is the number of ARP announcements for a new address. They are sent one second apart,
 	// because neighbours can miss one. They outlast the address on the machine of a crashed node, whose kernel
@@ -53,9 +53,6 @@ type claim struct {
 	heard time.Time // when the rival last answered
 	free  time.Time // from when HoldWithoutQuorum may take the address
 }
-
-// Hold is HoldAmong for a caller that knows no other nodes.
-func (l *Listener) Hold(wanted []netip.Addr) error { return l.HoldAmong(wanted, nil) }
 
 // HoldAmong assigns exactly the wanted service addresses to this machine, except those that another host has.
 // The kernel removes them if HoldAmong is not called for serviceLifetime seconds. members lists the permanent

@@ -41,11 +41,11 @@ func TestHold_AsksFirst(t *testing.T) {
 	}
 	hold("nobody has it", true)
 	w.inClient(func() { w.address("cli0", "10.67.0.67/32") })
-	w.must(l.Hold(nil))
+	w.must(l.HoldAmong(nil, nil))
 	hold("a stranger has it", false)
-	w.must(l.Hold(nil))
+	w.must(l.HoldAmong(nil, nil))
 	hold("keepalived on a member has it", false, []netip.Addr{other, a})
-	w.must(l.Hold(nil))
+	w.must(l.HoldAmong(nil, nil))
 	hold("the previous holder still has it", true, []netip.Addr{other})
 	age(askEvery)
 	hold("another host takes it later", false)
@@ -156,7 +156,7 @@ func (w *world) suppressARP(a netip.Addr) {
 func TestHold_ARPSuppression(t *testing.T) {
 	a := netip.MustParseAddr("10.67.0.53")
 	for name, hold := range map[string]func(*Listener) error{
-		"with a leader":    func(l *Listener) error { return l.Hold([]netip.Addr{a}) },
+		"with a leader":    func(l *Listener) error { return l.HoldAmong([]netip.Addr{a}, nil) },
 		"without a leader": func(l *Listener) error { return l.HoldWithoutQuorum([]netip.Addr{a}, 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -190,7 +190,7 @@ func TestHold_TheFirstRequestKeepsItsDestination(t *testing.T) {
 	l.links.mu.Lock() // The table of interfaces stays as it is.
 	defer l.links.mu.Unlock()
 	to := netip.MustParseAddrPort("10.67.0.67:67")
-	w.must(l.Hold([]netip.Addr{to.Addr()}))
+	w.must(l.HoldAmong([]netip.Addr{to.Addr()}, nil))
 	_, err := w.conn.WriteToUDPAddrPort(w.discover(1)[headersLen:], to)
 	w.must(err)
 	if got := next(t, calls, "a unicast").in.Ingress.Dst; got != to.Addr() {

@@ -46,8 +46,6 @@ type Options struct {
 	Unserved func() map[string]string
 	// UnservedClients returns the links whose clients get no address from the node.
 	UnservedClients func() []server.UnservedClients
-	// Untaken returns the number of offers since a client last accepted one, and the age of the first.
-	Untaken func() (uint64, time.Duration)
 	// Impairments counts, by kind, the problems that affect clients even though every node may report that it is
 	// healthy.
 	Impairments func() map[string]int
@@ -74,11 +72,10 @@ type Metrics struct {
 	profiles bool
 
 	exchanges    atomic.Uint64
-	answers      atomic.Uint64                  // exchanges that ended with an offer, an ACK or a NAK
-	answerTime   atomic.Int64                   // total duration of those exchanges, in nanoseconds
-	longest      atomic.Int64                   // see TakeLongest
-	leases       atomic.Uint64                  // granted or renewed
-	untaken      func() (uint64, time.Duration) // may be nil
+	answers      atomic.Uint64 // exchanges that ended with an offer, an ACK or a NAK
+	answerTime   atomic.Int64  // total duration of those exchanges, in nanoseconds
+	longest      atomic.Int64  // see TakeLongest
+	leases       atomic.Uint64 // granted or renewed
 	packets      *prometheus.CounterVec
 	series       sync.Map // of *exchangeSeries
 	seconds      *prometheus.HistogramVec
@@ -111,7 +108,6 @@ type Metrics struct {
 func New(o Options) *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(), alive: orFine(o.Alive), ready: orFine(o.Ready), profiles: o.Profiles,
-		untaken: o.Untaken,
 	}
 	m.newNames(o.Reader)
 	m.newBoot()
@@ -272,14 +268,6 @@ func (m *Metrics) TakeLongest() time.Duration { return time.Duration(m.longest.S
 
 // Leases returns the number of replies that have granted or renewed a lease.
 func (m *Metrics) Leases() uint64 { return m.leases.Load() }
-
-// Untaken returns the result of Options.Untaken, or zeros if that is nil.
-func (m *Metrics) Untaken() (offers uint64, since time.Duration) {
-	if m.untaken == nil {
-		return 0, 0
-	}
-	return m.untaken()
-}
 
 // exchangeSeries holds the series for one kind of message and one outcome.
 type exchangeSeries struct {

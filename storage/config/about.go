@@ -36,15 +36,3 @@ var aboutKeys = []Entry[About]{
 		field: plain(notes, func(a *About) *string { return &a.Note }),
 	},
 }
-
-// DropLabels removes the names, notes and Kea IDs of subnets and pools. They do not affect clients, and
-// members that run earlier releases cannot read them.
-func (c *Config) DropLabels() {
-	for i := range c.Subnets {
-		s := &c.Subnets[i]
-		s.About, s.KeaID = About{}, 0
-		for j := range s.Pools {
-			s.Pools[j].About = About{}
-		}
-	}
-}

@@ -96,9 +96,6 @@ func ofClasses(v storage.View, full []*config.CompiledPool, dated []string) (out
 // OpenPools returns the pools that are open to the client. The caller must not modify the slice.
 func (s *Shortage) OpenPools() []*config.CompiledPool { return s.open }
 
-// Recovers reports whether all pools that are open to the client wait for the end of a recovery.
-func (s *Shortage) Recovers() bool { return s.recovers }
-
 // Waits reports whether at least one pool that is open to the client waits for the end of a recovery.
 func (s *Shortage) Waits() bool { return s.waits }
 

@@ -44,7 +44,7 @@ func (p *process) host() node.Host {
 // adapt replaces the clock, the network and the size of the disk, and makes votes and snapshots come sooner.
 func (p *process) adapt(o cluster.Options) cluster.Options {
 	p.peer = p.m.w.net.listen(o.Node.PeerListen)
-	o.Listener = p.peer
+	o.Listen = func(_, _ string) (net.Listener, error) { return p.peer, nil }
 	o.Dial = p.peer.dial
 	o.Clock = virtualClock{}
 	o.Node.Level = p.m.w.level

@@ -209,8 +209,9 @@ func (m *machine) backUp() error {
 	return err
 }
 
-func (m *machine) salvage() (err error) {
-	m.w.backup, err = cluster.Salvage(m.settings.Data)
+func (m *machine) salvage() error {
+	read, err := cluster.ReadFolder(m.settings.Data)
+	m.w.backup = read.State
 	return err
 }
 

@@ -2,8 +2,8 @@
 //
 // Link is a virtual link in memory. It replaces the node's DHCP sockets, so it needs no privileges and no
 // kernel feature: many systems forbid network namespaces to ordinary users. AttachLink connects it to the
-// devices of the caller, and OpenLink to a few clients of package load. Their messages pass the same rate
-// limits, decisions and Raft log as the messages of real clients.
+// devices of the caller. Their messages pass the same rate limits, decisions and Raft log as the messages of
+// real clients.
 //
 // CheckNoServer probes a real link for other DHCP servers.
 //

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/netip"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"port67/ops/load"
 	"port67/server"
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
@@ -38,7 +36,6 @@ type Link struct {
 	node    listen.Options
 	own     netip.Addr
 	deliver func(from netip.Addr, payload []byte)
-	devices func(context.Context) error // runs the devices of Open; nil after Attach
 
 	received chan server.Datagram
 	admitted chan exchange
@@ -53,7 +50,7 @@ type exchange struct {
 	end func(word, meaning string)
 }
 
-// AttachLink returns a virtual link without devices, on which the node has the address own in a /24. It
+// AttachLink returns a virtual link on which the node has the address own in a /24. It
 // passes the messages from Receive to node.Admit, node.Standby and node.Serve, and shows them to node.Tap. It
 // also needs node.Observer. deliver gets the replies, and must not keep payload.
 func AttachLink(node listen.Options, own netip.Addr, deliver func(from netip.Addr, payload []byte)) *Link {
@@ -61,30 +58,6 @@ func AttachLink(node listen.Options, own netip.Addr, deliver func(from netip.Add
 		node: node, own: own, deliver: deliver, turn: make(chan struct{}, 1),
 		received: make(chan server.Datagram, queueMax), admitted: make(chan exchange, queueMax),
 	}
-}
-
-// OpenLink is like Attach, but the link has a few devices for the subnet of Config. The devices are switched
-// on as soon as Run has been called and ready returns true.
-func OpenLink(node listen.Options, ready func() bool) (l *Link, err error) {
-	send := func(from, to netip.Addr, b []byte) error {
-		if !to.IsValid() {
-			from, to = netip.IPv4Unspecified(), netip.AddrFrom4([4]byte{255, 255, 255, 255})
-		}
-		l.Receive(netip.AddrPortFrom(from, clientPort), to, b)
-		return nil
-	}
-	devices, err := load.Open(load.Options{FirstClient: firstDevice, Send: send})
-	if err != nil {
-		return nil, err
-	}
-	l = AttachLink(node, netip.AddrFrom4([4]byte{192, 0, 2, 1}), devices.Deliver)
-	l.devices = func(ctx context.Context) error {
-		var running sync.WaitGroup
-		defer running.Wait()
-		running.Go(func() { switchOnDevices(ctx, devices, ready) })
-		return devices.Run(ctx)
-	}
-	return l, nil
 }
 
 // ingress returns the part of a datagram's origin that is the same for all devices.
@@ -110,9 +83,6 @@ func (l *Link) Receive(from netip.AddrPort, to netip.Addr, payload []byte) {
 // Run serves the messages until ctx ends. It returns when all exchanges have ended.
 func (l *Link) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	if l.devices != nil {
-		group.Go(func() error { return l.devices(ctx) })
-	}
 	group.Go(func() error { return l.admit(ctx) })
 	var exchanges errgroup.Group
 	exchanges.SetLimit(exchangesMax)

@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"net/netip"
 	"testing"
 
 	"port67/server"
@@ -10,10 +11,10 @@ import (
 	"port67/server/listen"
 )
 
-// The devices of Open broadcast on the node's own link.
-func TestOpen(t *testing.T) {
+// A broadcast arrives on the node's own link.
+func TestLink_Broadcast(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	l, err := OpenLink(listen.Options{
+	l := AttachLink(listen.Options{
 		Tap: new(tap.Tap), Admit: func(server.Datagram) bool { return true },
 		Serve: func(_ context.Context, in server.Datagram) outcome.Outcome {
 			defer cancel()
@@ -24,11 +25,9 @@ func TestOpen(t *testing.T) {
 			}
 			return outcome.Duplicate
 		},
-	}, func() bool { return true })
-	if err == nil {
-		err = l.Run(ctx)
-	}
-	if err != nil {
+	}, netip.MustParseAddr("192.0.2.1"), nil)
+	l.Receive(netip.MustParseAddrPort("0.0.0.0:68"), netip.MustParseAddr("255.255.255.255"), make([]byte, 300))
+	if err := l.Run(ctx); err != nil {
 		t.Error(err)
 	}
 }

@@ -150,7 +150,7 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 		return &peerv1.LastMessagesReply{}
 	}
 	if in.Page != nil {
-		found, next := l.store.PageOf(&lastseen.Query{Brief: in.GetBrief()}, in.GetPage(), lastMessagesPage)
+		found, next := l.store.Page(&lastseen.Query{Brief: in.GetBrief()}, in.GetPage(), lastMessagesPage)
 		return &peerv1.LastMessagesReply{Messages: lastseen.Encode(found, time.Now()), NextPage: &next}
 	}
 	q := lastseen.Query{Renewals: in.GetRenewals(), Words: in.GetWords(), SentNames: in.GetSentNames()}
@@ -185,7 +185,7 @@ func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Q
 			return l.store.Find(q), nil
 		}
 		return allPages(ctx, func(page uint32) ([]lastseen.Message, uint32, error) {
-			found, next := l.store.PageOf(q, page, lastMessagesPage)
+			found, next := l.store.Page(q, page, lastMessagesPage)
 			return found, next, nil
 		})
 	}

@@ -64,12 +64,6 @@ func NewClones(clients int) *Clones {
 	return &Clones{seed: maphash.MakeSeed(), sets: make([][4]cloneEntry, setsFor(clients/4))}
 }
 
-// Note is Observe for a caller that needs no details. It reports only evidence from the last minute.
-func (c *Clones) Note(k lease.Key, link string, _ uint8, chaddr []byte, at time.Time) bool {
-	s, ok := c.Observe(k, link, chaddr, at)
-	return ok && s.Span <= time.Minute
-}
-
 // Observe records a message of client k on link. from is a hardware address, or another value that
 // distinguishes machines on the link. Observe returns a Suspicion if from has returned after another station,
 // or if from is the fifth station in a row. Replacing a network card does neither (V4-085).
@@ -99,12 +93,6 @@ func (c *Clones) Observe(k lease.Key, link string, from []byte, at time.Time) (S
 		return Suspicion{}, false
 	}
 	return e.suspicion(now, left), true
-}
-
-// Declined is ObserveDecline for a caller that needs no details.
-func (c *Clones) Declined(k lease.Key, link string, at time.Time) bool {
-	_, ok := c.ObserveDecline(k, link, at)
-	return ok
 }
 
 // ObserveDecline records that client k found its address in use. It returns a Suspicion if the station of k

@@ -33,7 +33,7 @@ func TestClones_V4_085_W_040(t *testing.T) {
 			if _, ok := c.Observe(lease.ClientIDKey([]byte("vm")), "floor", []byte{byte(hw)}, at); ok {
 				alarms++
 			}
-			c.Note(lease.ClientIDKey([]byte("another")), "floor", 1, []byte{1}, at)
+			c.Observe(lease.ClientIDKey([]byte("another")), "floor", []byte{1}, at)
 			at = at.Add(tt.every)
 		}
 		if alarms != tt.want {
@@ -46,7 +46,7 @@ func TestClones_V4_085_W_040(t *testing.T) {
 func TestClones_V4_085_Bounded(t *testing.T) {
 	c, at := NewClones(65_536), time.Unix(1_000_000, 0)
 	for i := range 100_000 {
-		if c.Note(lease.ClientIDKey(fmt.Append(nil, i)), "floor", 1, []byte{1}, at.Add(time.Duration(i))) {
+		if _, ok := c.Observe(lease.ClientIDKey(fmt.Append(nil, i)), "floor", []byte{1}, at.Add(time.Duration(i))); ok {
 			t.Fatalf("client %d was heard once and is taken for several machines", i)
 		}
 	}
@@ -71,15 +71,15 @@ func TestClones_V4_085_Declined(t *testing.T) {
 		c, now := NewClones(65_536), at
 		for _, hw := range tt.heard {
 			now = now.Add(time.Hour)
-			if c.Note(vm, "floor", 1, []byte{byte(hw)}, now) {
+			if _, ok := c.Observe(vm, "floor", []byte{byte(hw)}, now); ok {
 				t.Errorf("%s: an alarm before an address was declined", tt.name)
 			}
 		}
 		now = now.Add(tt.decline)
-		if got := c.Declined(vm, tt.link, now); got != tt.want {
+		if _, got := c.ObserveDecline(vm, tt.link, now); got != tt.want {
 			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
 		}
-		if c.Declined(vm, tt.link, now) {
+		if _, ok := c.ObserveDecline(vm, tt.link, now); ok {
 			t.Errorf("%s: a second alarm for the same", tt.name)
 		}
 	}

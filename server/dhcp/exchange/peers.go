@@ -290,15 +290,9 @@ func (n *Peers) Note(x dhcp.Exchange, heard time.Time, p dhcp.Path) {
 	}
 }
 
-// Await waits for the nodes ahead, and reports whether one of them has answered x, which arrived on p.
+// Await waits for the nodes ahead, and reports whether one of them has answered x, which arrived on p. waited
+// is the time for which the message has already waited for them.
 func (n *Peers) Await(ctx context.Context, x dhcp.Exchange, heard time.Time, p dhcp.Path,
-	ahead []storage.NodeID,
-) bool {
-	return n.AwaitRest(ctx, x, heard, p, ahead, 0)
-}
-
-// AwaitRest is Await for a message that has already waited for the nodes ahead.
-func (n *Peers) AwaitRest(ctx context.Context, x dhcp.Exchange, heard time.Time, p dhcp.Path,
 	ahead []storage.NodeID, waited time.Duration,
 ) bool {
 	t, w := conversationOf(x), &pendingExchange{path: n.path(p), done: make(chan struct{})}

@@ -79,7 +79,7 @@ func TestNeighbours_Await(t *testing.T) {
 			began := clock.now
 			n.Note(x, began, directPath)
 			clock.meanwhile = func(time.Duration) { c.event(n, clock, x) }
-			if got := n.Await(t.Context(), x, began, directPath, ahead); got != c.want {
+			if got := n.Await(t.Context(), x, began, directPath, ahead, 0); got != c.want {
 				t.Errorf("handled %v, want %v", got, c.want)
 			}
 			if took := clock.now.Sub(began); took != c.took {
@@ -96,7 +96,7 @@ func TestNeighbours_LateWord(t *testing.T) {
 	_, _, x := said("c", 1)
 	ahead := []storage.NodeID{"n2", "n3"}
 	n.Note(x, clock.now, directPath)
-	if n.Await(t.Context(), x, clock.now, directPath, ahead) {
+	if n.Await(t.Context(), x, clock.now, directPath, ahead, 0) {
 		t.Fatal("nobody has answered")
 	}
 	n.AnsweredBy("n3", x)
@@ -113,7 +113,7 @@ func TestNeighbours_WordThatComesBeforeTheMessage(t *testing.T) {
 	clock.now = heard
 	n.Note(x, heard, directPath)
 	clock.meanwhile = func(time.Duration) { t.Error("waited for an answer that was given already") }
-	if !n.Await(t.Context(), x, heard, directPath, []storage.NodeID{"n2"}) {
+	if !n.Await(t.Context(), x, heard, directPath, []storage.NodeID{"n2"}, 0) {
 		t.Error("answered twice")
 	}
 }
@@ -125,7 +125,7 @@ func TestNeighbours_WordAboutTheMessageBeforeDoesNotCount(t *testing.T) {
 	n.AnsweredBy("n2", x)
 	clock.now = clock.now.Add(4 * time.Second) // The client has not received the answer of n2, which has since died.
 	n.Note(x, clock.now, directPath)
-	if n.Await(t.Context(), x, clock.now, directPath, []storage.NodeID{"n2"}) {
+	if n.Await(t.Context(), x, clock.now, directPath, []storage.NodeID{"n2"}, 0) {
 		t.Error("a retransmission is taken for answered")
 	}
 }
@@ -192,7 +192,7 @@ func waitInVain(t *testing.T, n *Peers, clock *testClock, p dhcp.Path, i string)
 	t.Helper()
 	_, _, x := said(i, 1)
 	n.Note(x, clock.now, p)
-	if n.Await(t.Context(), x, clock.now, p, []storage.NodeID{"n2"}) {
+	if n.Await(t.Context(), x, clock.now, p, []storage.NodeID{"n2"}, 0) {
 		t.Fatal("handled by nobody")
 	}
 }
@@ -260,7 +260,7 @@ func TestPeers_NobodyWaitsForWhoHasNotHeard(t *testing.T) {
 			t.Errorf("%s: %v are asked again", name, got)
 		}
 		clock.meanwhile = func(time.Duration) { c.event(n, x) }
-		if n.Await(t.Context(), x, began, relayPath, ahead) {
+		if n.Await(t.Context(), x, began, relayPath, ahead, 0) {
 			t.Errorf("%s: handled by nobody", name)
 		}
 		if took := clock.now.Sub(began); took != c.want {
@@ -278,7 +278,7 @@ func TestPeers_WhoIsLate(t *testing.T) {
 		_, _, x := said(name, xid)
 		began := c.now
 		n.Note(x, c.now, relayPath)
-		n.Await(ctx, x, c.now, relayPath, ahead)
+		n.Await(ctx, x, c.now, relayPath, ahead, 0)
 		return c.now.Sub(began)
 	}
 	answer := func(name string, after time.Duration) {
@@ -361,7 +361,7 @@ func TestNeighbours_ThirdLearnsWhomTheSecondReplaced(t *testing.T) {
 			clock.now = clock.now.Add(turn.Step + time.Millisecond)
 			n.AnsweredBy("n3", x)
 		}
-		if !n.Await(t.Context(), x, heard, relayPath, ahead) {
+		if !n.Await(t.Context(), x, heard, relayPath, ahead, 0) {
 			t.Fatal("n3's answer went unnoticed")
 		}
 	}
@@ -376,7 +376,7 @@ func TestNeighbours_BoundedUnderAFlood(t *testing.T) {
 		x := dhcp.Exchange{Client: uint64(i), XID: i, Kind: dhcp4.Discover.Kind()}
 		p := dhcp.Path{Link: "10.68.0.0/24", Relay: netip.AddrFrom4([4]byte{10, 68, byte(i >> 8), byte(i)})}
 		n.Note(x, clock.now, p)
-		n.Await(t.Context(), x, clock.now, p, []storage.NodeID{"n2"})
+		n.Await(t.Context(), x, clock.now, p, []storage.NodeID{"n2"}, 0)
 		n.AnsweredBy("n2", dhcp.Exchange{Client: uint64(i) << 32, XID: i})
 	}
 	if len(n.messages) > 100 || n.misses.Len() > peerPathsMax || len(n.waits) > 0 {

@@ -70,7 +70,7 @@ func (s *Store) Find(q *Query) (found []Message) {
 		return nil
 	}
 	if q.All {
-		found, _ = s.PageOf(q, 0, math.MaxInt)
+		found, _ = s.Page(q, 0, math.MaxInt)
 		return found
 	}
 	if len(q.Holders) > 0 {
@@ -102,12 +102,7 @@ func (s *Store) Find(q *Query) (found []Message) {
 // Page returns copies of about size bytes of messages, and the position of the next page, or 0 after the last
 // page. The first page is at position 0. The pages include the earlier messages of other phases. As with All,
 // a client that sends meanwhile may be missed, or be returned twice.
-func (s *Store) Page(position uint32, size int) (found []Message, next uint32) {
-	return s.PageOf(&Query{All: true}, position, size)
-}
-
-// PageOf is Page for a Query with All.
-func (s *Store) PageOf(q *Query, position uint32, size int) (found []Message, next uint32) {
+func (s *Store) Page(q *Query, position uint32, size int) (found []Message, next uint32) {
 	if s == nil {
 		return nil, 0
 	}

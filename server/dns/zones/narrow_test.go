@@ -135,7 +135,7 @@ func TestReverseZone_HasTheNamesOfAllItsAddresses(t *testing.T) {
 			}
 		}
 		leases := s.State.Freeze().Leases
-		for _, notice := range Notices(v) {
+		for _, notice := range NoticesAfter(v, 0) {
 			p, _, reverse := config.ParseReverseName(notice.Zone)
 			if !reverse {
 				continue

@@ -22,11 +22,8 @@ type Notice struct {
 	Message []byte
 }
 
-// Notices returns the notices of all zones for which the nodes answer.
-func Notices(v storage.View) []Notice { return NoticesAfter(v, 0) }
-
-// NoticesAfter is like Notices, but only for the zones of the subnets whose names have changed since
-// v.LastSerial returned last. If last is 0, it omits no zone.
+// NoticesAfter returns the notices of the zones of the subnets whose names have changed since v.LastSerial
+// returned last. If last is 0, it returns the notices of all zones for which the nodes answer.
 func NoticesAfter(v storage.View, last uint64) (out []Notice) {
 	add := func(z zone, serial uint32) {
 		at, ok := wireName(z.name)

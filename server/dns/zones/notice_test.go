@@ -28,7 +28,7 @@ func TestReverseZones(t *testing.T) {
 // Every zone has a notice with its serial number, and can be transferred.
 func TestNotices(t *testing.T) {
 	s := newSite(t)
-	all := Notices(storage.ViewOf(s.State))
+	all := NoticesAfter(storage.ViewOf(s.State), 0)
 	if len(all) != 1+2+4+4 {
 		t.Errorf("%d zones", len(all))
 	}

@@ -3,8 +3,6 @@ package ddnsclient
 import (
 	"context"
 	"encoding/base64"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/miekg/dns"
@@ -51,14 +49,4 @@ func (c *Client) sign(ctx context.Context, to Target, m *dns.Msg, conn *dns.Conn
 	m.SetTsig(name, AlgorithmGSS+".", fudge, time.Now().Unix())
 	conn.TsigProvider = signs
 	return nil
-}
-
-// ValidAlgorithm returns an error unless messages can be signed with the given algorithm.
-func ValidAlgorithm(algorithm string) error {
-	switch dns.CanonicalName(algorithm) {
-	case dns.HmacSHA1, dns.HmacSHA224, dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512, AlgorithmGSS + ".":
-		return nil
-	}
-	return fmt.Errorf("algorithm %s is not supported: use hmac-sha256 (tsig-keygen creates such a key)",
-		strings.ToLower(algorithm))
 }
