@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -390,5 +391,308 @@ func TestServe6_Relayed(t *testing.T) {
 	}
 	if s.say(relay(message(dhcpv6.MessageTypeSolicit, 2, na(1)), "2001:db8:98::1")); s.ended != outcome.UnknownLink {
 		t.Errorf("behind an unknown relay agent: %v", s.ended)
+	}
+}
+
+// Tests for messages of real clients that the RFC does not describe, or describes differently.
+
+// If dhclient -N is restarted as dhclient -N -P, it rebinds its address and also asks for a prefix. Without
+// support for that, a host that becomes a router would have no prefix until its address expires.
+func TestServe6_ANewIAInARebind(t *testing.T) {
+	s := newSite6(t, floor6)
+	got, _ := s.bind(1, na(1))
+	r := s.say(message(dhcpv6.MessageTypeRebind, 1, na(1, got...), pd(1)))
+	if now, _ := gets(r); len(now) != 2 || now[0] != got[0] {
+		t.Errorf("a client with %v that asks for a prefix, too, gets %v (%v)", got, now, s.ended)
+	}
+	if r := s.say(message(dhcpv6.MessageTypeRebind, 2, na(1), pd(1))); r != nil {
+		t.Errorf("V6-073: a client of another server gets %v", r)
+	}
+}
+
+// Windows lists an address twice in a RENEW after it has got the address a second time. Some clients add an
+// address once per occurrence in the answer, and remove it when the first one expires.
+func TestServe6_AnAddressNamedTwice(t *testing.T) {
+	s := newSite6(t, floor6)
+	got, server := s.bind(1, na(1))
+	twice := na(1, got[0], got[0])
+	for _, m := range []*dhcpv6.Message{
+		message(dhcpv6.MessageTypeRenew, 1, server, twice), message(dhcpv6.MessageTypeRebind, 1, twice),
+		message(dhcpv6.MessageTypeRequest, 1, server, twice),
+	} {
+		if now, _ := gets(s.say(m)); !slices.Equal(now, got) {
+			t.Errorf("%v: got %v, want %v", m.MessageType, now, got)
+		}
+	}
+}
+
+// If a router advertises the M flag, a client may send a SOLICIT although it wants no address. It gets its
+// options.
+func TestServe6_SolicitForOptionsAlone(t *testing.T) {
+	s := newSite6(t, floor6)
+	r := s.say(message(dhcpv6.MessageTypeSolicit, 1))
+	if r == nil || r.MessageType != dhcpv6.MessageTypeAdvertise || len(r.Options.DNS()) != 1 || s.ended != outcome.Informed {
+		t.Fatalf("SOLICIT: %v (%v)", r, s.ended)
+	}
+	r = s.say(message(dhcpv6.MessageTypeRequest, 1, dhcpv6.OptServerID(r.Options.ServerID())))
+	if r == nil || r.MessageType != dhcpv6.MessageTypeReply || len(r.Options.DNS()) != 1 || s.ended != outcome.Informed {
+		t.Errorf("REQUEST: %v (%v)", r, s.ended)
+	}
+}
+
+// Routers have many ways to ask for any prefix, or for a length that no pool has.
+func TestServe6_HintsOfPrefixes(t *testing.T) {
+	s := newSite6(t, floor6)
+	want, server := s.bind(1, pd(1))
+	for _, hint := range []string{"::/0", "::/48", "::/60", "::/64", "::/128", "2001:db8:9999::/56", "fe80::/64"} {
+		ip, length, err := net.ParseCIDR(hint)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ia := &dhcpv6.OptIAPD{IaId: [4]byte{3: 1}}
+		ia.Options.Add(&dhcpv6.OptIAPrefix{
+			Prefix: &net.IPNet{IP: ip, Mask: length.Mask}, PreferredLifetime: 1<<32 - 1, ValidLifetime: 1<<32 - 1,
+		})
+		for _, m := range []*dhcpv6.Message{
+			message(dhcpv6.MessageTypeSolicit, 1, ia), message(dhcpv6.MessageTypeRequest, 1, server, ia),
+			message(dhcpv6.MessageTypeRenew, 1, server, ia),
+		} {
+			if got, codes := gets(s.say(m)); !slices.Equal(got, want) {
+				t.Errorf("V6-100: %v with %s: %v, %v (%v)", m.MessageType, hint, got, codes, s.ended)
+			}
+		}
+	}
+}
+
+// UEFI HTTP boot accepts a URL only from a server that echoes its class. PXE interprets the echoed class as
+// the sign of a boot server, and asks that server on port 4011.
+func TestServe6_W_022_HTTPBoot(t *testing.T) {
+	url := `options6: {dns-servers: 2001:db8:67::53, bootfile-url: "http://[2001:db8::9]/boot.efi"}`
+	for _, tt := range []struct {
+		class, text, want string
+	}{
+		{"HTTPClient:Arch:00016:UNDI:003001", url, "HTTPClient"},
+		{"HTTPClient:Arch:00016:UNDI:003001", "options6: {dns-servers: 2001:db8:67::53}", ""},
+		{"PXEClient:Arch:00007:UNDI:003016", url, ""},
+	} {
+		s := newSite6(t, tt.text+"\nsubnets: [{prefix: 2001:db8:67::/64, pools: [2001:db8:67::/64]}]\n")
+		m := message(dhcpv6.MessageTypeSolicit, 1, na(1), dhcpv6.OptClientArchType(iana.EFI_X86_64_HTTP),
+			&dhcpv6.OptVendorClass{EnterpriseNumber: 343, Data: [][]byte{[]byte(tt.class)}})
+		m.Options.Update(dhcpv6.OptRequestedOption(59, 60, 23, 16))
+		got := ""
+		if v := s.say(m).Options.VendorClass(343); len(v) == 1 {
+			got = string(v[0])
+		}
+		if got != tt.want {
+			t.Errorf("%s with %s is answered as %q, want %q", tt.class, tt.text, got, tt.want)
+		}
+	}
+}
+
+// lengths6 has two prefixes of length 62, and one of length 52.
+const lengths6 = `
+subnets:
+  - prefix: 2001:db8:67::/64
+    pools: [{range: "2001:db8:a::/61", length: 62}, {range: "2001:db8:b::/52", length: 52}]
+`
+
+const large6 = "2001:db8:b::/52"
+
+// prefixesIn returns the valid prefixes in a reply: those that are preferred, and the others.
+func prefixesIn(r *dhcpv6.Message) (preferred, deprecated []string) {
+	for _, p := range r.Options.OneIAPD().Options.Prefixes() {
+		if p.PreferredLifetime > 0 {
+			preferred = append(preferred, p.Prefix.String())
+		} else if p.ValidLifetime > 0 {
+			deprecated = append(deprecated, p.Prefix.String())
+		}
+	}
+	return preferred, deprecated
+}
+
+func TestServe6_V6_100_RouterChangesItsHint(t *testing.T) {
+	s := newSite6(t, lengths6)
+	s.say(message(dhcpv6.MessageTypeSolicit, 1, pd(1, "::/52"))) // An open offer does not bind the router.
+	small, _ := s.bind(1, pd(1, "::/62"))
+	if !strings.HasSuffix(small[0], "/62") {
+		t.Fatalf("got %v, want a /62", small)
+	}
+	for _, tt := range []struct {
+		names []string
+		want  string
+	}{
+		{[]string{"::/52"}, large6}, {[]string{"::/64"}, small[0]}, {[]string{"::/48"}, large6},
+		{[]string{"::/62"}, small[0]}, {[]string{"2001:db8:f::/62", "::/56"}, large6},
+		{[]string{small[0], "::/56"}, small[0]}, {[]string{small[0], large6, "::/56"}, large6},
+	} {
+		s.pass(time.Minute)
+		if got, _ := s.bind(1, pd(1, tt.names...)); !slices.Equal(got, []string{tt.want}) {
+			t.Errorf("with %v the router gets %v, want %s", tt.names, got, tt.want)
+		}
+	}
+	other, _ := s.bind(2, pd(1, "::/52"))
+	if len(other) != 1 || other[0] == small[0] || other[0] == large6 {
+		t.Fatalf("a second router gets %v, want the last free prefix", other)
+	}
+	if got, _ := s.bind(2, pd(1, "::/52")); !slices.Equal(got, other) {
+		t.Errorf("while no better prefix is free, the router gets %v, want %v", got, other)
+	}
+}
+
+// RFC 8168 §3.2: the hint counts only if the named prefix is not available.
+func TestServe6_V6_100_NamedPrefixBeforeHint(t *testing.T) {
+	s := newSite6(t, lengths6)
+	small, _ := s.bind(1, pd(1, "::/62"))
+	s.say(message(dhcpv6.MessageTypeSolicit, 1, pd(1, "::/52"))) // The open offer does not count either.
+	for _, kind := range []dhcpv6.MessageType{dhcpv6.MessageTypeSolicit, dhcpv6.MessageTypeRebind} {
+		if got, _ := prefixesIn(s.say(message(kind, 1, pd(1, "::/52", small[0])))); !slices.Equal(got, small) {
+			t.Errorf("%v: got %v, want %v", kind, got, small)
+		}
+	}
+	s.pass(time.Minute)
+	if got, _ := s.bind(2, pd(1, small[0], "::/52")); !slices.Equal(got, []string{large6}) {
+		t.Errorf("a router that names the prefix of another gets %v, want %s", got, large6)
+	}
+}
+
+// The better prefix is in the share of another node, so the log makes the offer.
+func TestServe6_V6_100_HintInAnotherShare(t *testing.T) {
+	s := newSite6(t, lengths6)
+	s.bind(1, pd(1, "::/62"))
+	if err := s.alone.Must(storage.PutNode{Node: storagetest.Member("n2", "10.67.0.3")}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.alone.Own(func(int) storage.NodeID { return "n2" }); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := s.bind(1, pd(1, "::/52")); !slices.Equal(got, []string{large6}) {
+		t.Errorf("got %v, want %s", got, large6)
+	}
+}
+
+func TestServe6_V6_100_HintInARenewal(t *testing.T) {
+	s := newSite6(t, lengths6)
+	small, server := s.bind(1, pd(1, "::/62"))
+	large := []string{large6}
+	for _, tt := range []struct{ names, preferred, deprecated []string }{
+		{[]string{small[0], "::/64"}, small, nil},
+		{[]string{small[0], "::/52"}, small, nil},
+		{[]string{"::/52"}, large, small},
+		{[]string{small[0], large6, "::/52"}, large, small},
+		{[]string{small[0], large6}, large, small},
+		{[]string{"::/62", small[0], large6}, small, large},
+	} {
+		s.pass(time.Minute)
+		preferred, deprecated := prefixesIn(s.say(message(dhcpv6.MessageTypeRenew, 1, server, pd(1, tt.names...))))
+		if !slices.Equal(preferred, tt.preferred) || !slices.Equal(deprecated, tt.deprecated) {
+			t.Errorf("%v: got %v and deprecated %v, want %v and %v", tt.names, preferred, deprecated, tt.preferred,
+				tt.deprecated)
+		}
+	}
+	if r := s.say(message(dhcpv6.MessageTypeRebind, 2, pd(1, "::/62"))); r != nil {
+		t.Errorf("V6-073: a router of another server names only a length, and gets %v", r)
+	}
+}
+
+// A router keeps its prefix if it cannot have the better one, too.
+func TestServe6_V6_100_HintThatCannotWin(t *testing.T) {
+	for name, text := range map[string]string{
+		"limit":       "classes: [{name: all, test: 'true', limit: 1}]" + lengths6,
+		"reservation": lengths6 + `    reservations: [{duid: "00:03:00:01:02:67:00:00:00:01", prefix: "2001:db8:a::/62"}]`,
+	} {
+		s := newSite6(t, text)
+		small, server := s.bind(1, pd(1, "::/62"))
+		if got, _ := s.bind(1, pd(1, "::/52")); !slices.Equal(got, small) {
+			t.Errorf("%s: got %v, want %v", name, got, small)
+		}
+		got, _ := prefixesIn(s.say(message(dhcpv6.MessageTypeRenew, 1, server, pd(1, small[0], "::/52"))))
+		if !slices.Equal(got, small) {
+			t.Errorf("%s: renewed as %v, want %v", name, got, small)
+		}
+	}
+}
+
+// A router that names nothing may have released its old prefix, which this node may not know yet.
+func TestServe6_P1_NoSparePrefixForAnEmptyIA(t *testing.T) {
+	s := newSite6(t, lengths6+"    early-reuse: on")
+	s.bind(1, pd(1, "::/62"))
+	s.pass(time.Minute)
+	s.bind(1, pd(1, "::/52"))
+	s.pass(time.Minute)
+	preferred, deprecated := prefixesIn(s.say(message(dhcpv6.MessageTypeRebind, 1, pd(1))))
+	if len(preferred) != 1 || len(deprecated) != 0 {
+		t.Errorf("got %v and deprecated %v, want only the prefix that the log has granted", preferred, deprecated)
+	}
+}
+
+// Option 39 reports what will be in the DNS: the client's name, or no name if that name is not available
+// (RFC 4704 §6).
+func TestServe6_DD_001_FQDNOfTheDNS(t *testing.T) {
+	s := newSite6(t, `
+ddns: {domain: lab.example.org}
+subnets:
+  - prefix: 2001:db8:67::/64
+    pools: ["2001:db8:67::/64"]
+    reservations:
+      - {duid: "00:03:00:01:02:67:00:00:00:99", address: "2001:db8:67::99", hostname: printer}
+`)
+	for i, c := range []struct{ sent, want string }{
+		{"\x01\x06Laptop", "\x01\x06laptop\x03lab\x07example\x03org\x00"},
+		{"\x00\x05phone", "\x03\x05phone\x03lab\x07example\x03org\x00"},
+		{"\x04\x06tablet", "\x04\x06tablet"},
+		{"\x01\x02N1", "\x06\x02N1"}, // the name of a node
+		{"\x01\x07printer", "\x06\x07printer"},
+		{"\x00\x04wpad", "\x04\x04wpad"},
+		{"\x00scanner", "\x03\x07scanner\x03lab\x07example\x03org\x00"}, // as text
+		{"\x00printer.local", "\x04\x07printer\x05local\x00"},
+		{"\x00\x3fshort\x00", "\x04\x00"}, // no name at all
+	} {
+		name := raw(dhcpv6.OptionFQDN, c.sent)
+		if got := told(s.say(message(dhcpv6.MessageTypeSolicit, byte(i+1), na(1), name)), 39); got != c.want {
+			t.Errorf("%q is told %q, want %q", c.sent, got, c.want)
+		}
+	}
+}
+
+// A RENEW with another name changes the lease. A second change in quick succession waits for a later RENEW.
+func TestServe6_RenewChangesTheName(t *testing.T) {
+	s := newSite6(t, "ddns: {domain: example.org}\n"+floor6)
+	got, server := s.bind(1, na(1))
+	for _, c := range []struct{ sent, want string }{{"one", "one"}, {"two", "one"}} {
+		s.alone.Pass(time.Second)
+		reply := s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, got[0]), raw(dhcpv6.OptionFQDN, "\x01\x03"+c.sent)))
+		l, _ := storage.ViewOf(s.alone.State).Lease(netip.MustParseAddr(got[0]))
+		if name := told(reply, 39); l.Hostname != c.want || name != "\x01\x03"+c.want+"\x07example\x03org\x00" {
+			t.Errorf("sent %s: named %q and told %q, want %s", c.sent, l.Hostname, name, c.want)
+		}
+	}
+}
+
+// A client that sends no name gets its DNS name or its reserved name only where always-send6 says so.
+func TestServe6_DD_005_NameThatIsAlwaysSent(t *testing.T) {
+	const (
+		always = "always-send6: [client-fqdn], "
+		dns    = "ddns: {domain: lab.example.org}, "
+		fixed  = `address: "2001:db8:67::99", `
+		inDNS  = "\x01\x03web\x03lab\x07example\x03org\x00"
+		plain  = "\x04\x03web\x07example\x03org\x00"
+	)
+	for _, c := range []struct{ subnet, pool, reservation, want string }{
+		{dns, "", fixed, ""},
+		{always, "", fixed, plain},
+		{"", "", fixed + always, plain},
+		{dns + always, "", fixed, inDNS},
+		{dns, always, "", inDNS},
+	} {
+		s := newSite6(t, `subnets: [{prefix: "2001:db8:67::/64", `+c.subnet+
+			`pools: [{`+c.pool+`range: "2001:db8:67::1:0/112"}], reservations: [{`+c.reservation+
+			`duid: "00:03:00:01:02:67:00:00:00:01", hostname: web.example.org}]}]`)
+		got, server := s.bind(1, na(1))
+		if name := told(s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, got[0]))), 39); name != c.want {
+			t.Errorf("%+v: told %q", c, name)
+		}
+		if o := s.say(message(dhcpv6.MessageTypeSolicit, 2, na(1))).GetOneOption(dhcpv6.OptionFQDN); o != nil {
+			t.Errorf("%+v: a client without any name is told %v", c, o)
+		}
 	}
 }

@@ -1,8 +1,6 @@
 package storage
 
-import (
-	"maps"
-)
+import "maps"
 
 func (s *State) drainNode(c DrainNode) Result {
 	i, known := s.findNode(c.ID)
@@ -30,3 +28,35 @@ func (s *State) setDrainCause(id NodeID, cause DrainCause) {
 
 // DrainCause returns why a member is drained, or zero if it is not drained. A removed member keeps its cause.
 func (v View) DrainCause(id NodeID) DrainCause { return v.s.drainCauses[id] }
+
+// DrainCause determines what ends a drain. The numbers are stored.
+// See design/cluster.md#drains-and-removals.
+type DrainCause uint8
+
+const (
+	// DrainByOperator is the cause of a drain that lasts until an operator ends it.
+	DrainByOperator DrainCause = 0
+	// DrainForStop is the cause of a drain that the node ends when it runs again.
+	DrainForStop DrainCause = 1
+	// DrainForRemoval is the cause of a drain that the leader ends by removing the node.
+	DrainForRemoval DrainCause = 2
+)
+
+// DrainState is the drain of one node. Cause is zero if the node is not drained.
+type DrainState struct {
+	Drained bool
+	Cause   DrainCause
+}
+
+// After returns the state after a command. A stop changes no other drain, and a second drain does not cancel
+// a removal.
+func (s DrainState) After(command DrainState) DrainState {
+	switch {
+	case s.Drained && s.Cause != DrainForStop && command.Cause == DrainForStop, s.Cause == DrainForRemoval &&
+		command.Drained:
+		return s
+	case command.Drained:
+		return command
+	}
+	return DrainState{}
+}

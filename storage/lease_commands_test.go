@@ -435,3 +435,244 @@ func TestConflict_AndDecline_V4_170(t *testing.T) {
 	w.after(3600, Tick{})
 	w.must(conflictOn("10.67.0.17", 9))
 }
+
+func TestRelease_P8_V4_180(t *testing.T) {
+	const a = "10.67.0.12"
+	w := newWorld(t, office())
+	before := w.must(selecting(1, a)).Lease
+	w.want(NotHolder, Release{Addr: addr(a), Key: client(2).Key}) // V4-181
+	w.want(NotHolder, Release{Addr: addr("10.67.0.13"), Key: client(1).Key})
+	w.must(Release{Addr: addr(a), Key: client(1).Key})
+	l := w.lease(a)
+	if l.Status != lease.Released || l.Booked != before.Booked || l.Reusable != before.Reusable || l.Client != before.Client {
+		t.Errorf("released to %+v from %+v", l, before)
+	}
+	w.must(Release{Addr: addr(a), Key: client(1).Key}) // V4-183
+	if w.lease(a) != l {
+		t.Error("a second RELEASE changed the lease")
+	}
+	w.want(NotHolder, Decline{Addr: addr(a), Key: client(1).Key})
+	w.must(selecting(1, a))
+	if l := w.lease(a); l.Status != lease.Bound || l.Start != w.s.clock {
+		t.Errorf("bound again as %+v", l)
+	}
+}
+
+// A RELEASE that several nodes received takes effect only once, however late the other nodes propose it,
+// because the client may have bound the address again.
+func TestRelease_HeardTwice_P1(t *testing.T) {
+	const a = "10.67.0.12"
+	w := newWorld(t, office(earlyReuse))
+	heard := Release{Addr: addr(a), Key: client(1).Key, XID: 67}
+	w.must(selecting(1, a))
+	w.must(heard)
+	w.must(heard)
+	w.must(selecting(1, a))
+	w.want(NotHolder, heard)
+	w.want(InUse, selecting(2, a))
+	heard.XID++
+	w.must(heard)
+	w.must(selecting(2, a))
+	if l := w.lease(a); l.ReleaseXID != 0 {
+		t.Errorf("of who had the address before, this is left: %+v", l)
+	}
+}
+
+// A RELEASE or DECLINE waited at a node that was paused or had no leader, and the client has bound the
+// address again in the meantime. The client keeps its new lease. If the order of its messages is unknown,
+// other clients do not get the address early.
+func TestRelease_HeardLate_P1(t *testing.T) {
+	const a = "10.67.0.12"
+	for _, c := range []struct {
+		name  string
+		after lease.Seconds // Arrival of the message after the first binding; the second binding is after 7 s.
+		late  lease.Seconds // Delay between the arrival and the proposal.
+		knew  bool          // The node already knew about the second binding.
+		want  Refusal
+		early Refusal // The result for another client that requests the address after a RELEASE.
+	}{
+		{"before it was bound again", 0, 5, false, NotHolder, InUse},
+		{"at about the same time", 7, 0, true, Granted, InUse},
+		{"at about the same time, and late", 9, 8, true, Granted, InUse},
+		{"at about the same time, and the node does not know yet", 7, 0, false, Granted, InUse},
+		{"a little before, by a clock that is ahead", 9, 2, false, NotHolder, InUse},
+		{"long after", 10, 0, true, Granted, Granted},
+		{"long after, and late, and the node did not know", 20, 60, false, Granted, Granted},
+	} {
+		w := newWorld(t, office(earlyReuse))
+		w.must(selecting(1, a))
+		heard, knew := w.s.clock.Add(c.after), w.s.clock
+		w.after(7, selecting(1, a))
+		if c.knew {
+			knew = w.s.clock
+		}
+		w.after(max(7, c.after)-7+c.late, Tick{})
+		other := w.restored()
+		if r := w.after(0, Release{Addr: addr(a), Key: client(1).Key, XID: 67, Heard: heard, Knew: knew}); r.Refusal != c.want {
+			t.Errorf("RELEASE %s: %d %s, want %d", c.name, r.Refusal, r.Detail, c.want)
+		}
+		if r := w.do(selecting(2, a)); r.Refusal != c.early {
+			t.Errorf("RELEASE %s: another client is told %d %s, want %d", c.name, r.Refusal, r.Detail, c.early)
+		}
+		if r := other.after(0, Decline{Addr: addr(a), Key: client(1).Key, Heard: heard, Knew: knew}); r.Refusal != c.want {
+			t.Errorf("DECLINE %s: %d %s, want %d", c.name, r.Refusal, r.Detail, c.want)
+		}
+	}
+}
+
+// Elections slow cluster time down, so a node's bound on it can be seconds ahead of the log. A RELEASE that
+// the next REQUEST has overtaken then seems to have arrived long after the grant.
+func TestRelease_HeardByAClockThatIsAhead_P1(t *testing.T) {
+	const a = "10.67.0.12"
+	w := newWorld(t, office(earlyReuse))
+	w.must(selecting(1, a))
+	w.after(0, selecting(1, a))
+	now := w.s.clock
+	w.after(0, Release{Addr: addr(a), Key: client(1).Key, XID: 67, Heard: now.Add(releaseBlur), Knew: now})
+	w.want(InUse, selecting(2, a))
+}
+
+// take is a TakeLease of client n for a lease of one hour with half an hour left.
+func take(n byte, a string) TakeLease {
+	return TakeLease{Client: client(n), Addr: addr(a), Left: 1800, AckedTime: 3600, Age: 1800, Author: "anna"}
+}
+
+// TestTakeLease_P1_P6: a lease from another server stays with its client for as long as the client may use
+// it.
+func TestTakeLease_P1_P6(t *testing.T) {
+	const a = "10.67.0.12"
+	w := newWorld(t, office())
+	l := w.must(take(1, a)).Lease
+	now := w.s.clock
+	// The proportional grace is based on the client's full hour: 36.2 s, rounded up.
+	if l.Status != lease.Bound || l.Booked != now+1800 || l.Reusable != now+1800+120+60+37 || l.Last != now-1800 {
+		t.Errorf("taken in as %+v at %d", l, now)
+	}
+	w.want(InUse, selecting(2, a))
+	if r := w.must(bindIn(Renewing, 1, a)); r.Lease.Start != l.Start {
+		t.Errorf("renewed as %+v", r.Lease)
+	}
+	w = w.restored()
+	w.want(InUse, selecting(2, a))
+}
+
+// Repeating an import changes nothing, and later messages from the client take precedence.
+func TestTakeLease_TwiceIsOnce_P12(t *testing.T) {
+	const a, b = "10.67.0.12", "10.67.0.13"
+	w := newWorld(t, office())
+	w.must(take(1, a))
+	before := w.must(bindIn(Renewing, 1, a)).Lease
+	again := take(1, a)
+	again.Left, again.Age = 1700, 1900
+	if r := w.must(again); r.Lease != before || !r.Known {
+		t.Errorf("taken in again as %+v, was %+v", r.Lease, before)
+	}
+	long := take(1, a)
+	long.Left = 100_000
+	if r := w.must(long); r.Lease.Booked != w.s.clock+100_000 || r.Lease.AckedTime != before.AckedTime || r.Lease.Last != before.Last {
+		t.Errorf("a longer one: %+v, was %+v", r.Lease, before)
+	}
+	ended := take(2, b)
+	ended.Left = 0
+	first := w.must(ended).Lease
+	if second := w.must(ended).Lease; second != first || first.StatusAt(w.s.clock) != lease.Expired {
+		t.Errorf("an ended one: %+v, then %+v", first, second)
+	}
+}
+
+// TestTakeLease_OfAPair: an expired lease in one server's file does not block an active lease in the other
+// server's file, in either order.
+func TestTakeLease_OfAPair(t *testing.T) {
+	const a = "10.67.0.12"
+	ended := take(1, a)
+	ended.Left = 0
+	for _, order := range [][]TakeLease{{ended, take(2, a)}, {take(2, a), ended}} {
+		w := newWorld(t, office())
+		for _, c := range order {
+			w.do(c)
+		}
+		if l := w.lease(a); l.Client != client(2).Key || l.Booked <= w.s.clock {
+			t.Errorf("the address is remembered as %+v", l)
+		}
+		w.want(InUse, selecting(3, a))
+	}
+}
+
+// TestTakeLease_NeverTakesAway_P3_P6: no import takes away an address that this cluster has booked.
+func TestTakeLease_NeverTakesAway_P3_P6(t *testing.T) {
+	const a, b, c, d = "10.67.0.12", "10.67.0.13", "10.67.0.14", "10.67.0.15"
+	w := newWorld(t, office())
+	w.must(selecting(1, a))
+	w.want(InUse, take(2, a))
+	w.must(Offer{Client: client(1), Link: link, Wish: addr(b)}) // The client already has address a.
+	w.must(Offer{Client: client(3), Link: link, Wish: addr(b)})
+	w.want(InUse, take(2, b))
+	w.must(Decline{Addr: addr(c), Key: client(4).Key, Held: true})
+	w.want(OutOfService, take(2, c))
+	w.want(NoSuchLink, take(2, "10.99.0.1"))
+	w.want(NoSuchLink, TakeLease{Client: client(2), Addr: netip.MustParseAddr("2001:db8::1")})
+	w.must(PutNode{Node: Node{ID: nodeB, Level: Level, Addresses: []netip.Addr{addr(d)}}})
+	w.want(NotInPool, take(2, d))
+	w.want(Internal, TakeLease{Addr: addr(d)})
+	w.after(100_000, Tick{})
+	ended := take(2, a)
+	ended.Left = 0
+	w.want(InUse, ended) // Its last client is remembered here.
+	if r := w.must(take(2, a)); r.Lease.Client != client(2).Key {
+		t.Errorf("a living one displaces what has ended here: %+v", r.Lease)
+	}
+	bare := newWorld(t, nil)
+	bare.want(NoSuchLink, take(1, a))
+}
+
+// TestTakeLease_ReservedForAnother_P5: the holder keeps the address until its booking ends, and no longer.
+func TestTakeLease_ReservedForAnother_P5(t *testing.T) {
+	const a = "10.67.0.100"
+	w := newWorld(t, office(func(c *config.Config) {
+		c.Subnets[0].Reservations = []config.Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: addr(a)}}
+	}))
+	w.must(take(1, a))
+	w.want(InUse, selecting(9, a))
+	w.after(1800+120+60+37, Tick{})
+	w.must(selecting(9, a))
+}
+
+// TestTakeLease_Declined_P7: a declined address stays out of service for the remaining time, whoever declined
+// it.
+func TestTakeLease_Declined_P7(t *testing.T) {
+	const a, b = "10.67.0.12", "10.67.0.13"
+	w := newWorld(t, office())
+	declined := TakeLease{Addr: addr(a), Left: 600, AckedTime: 86400, Declined: true}
+	w.must(declined)
+	first := w.lease(a)
+	if first.Status != lease.Declined || first.Withheld != w.s.clock+600 || first.Client == "" {
+		t.Errorf("taken in as %+v", first)
+	}
+	w.want(OutOfService, selecting(1, a))
+	shorter := declined
+	shorter.Left = 500
+	if w.must(shorter); w.lease(a) != first {
+		t.Error("a quarantine was shortened, or counted twice")
+	}
+	w.must(selecting(2, b))
+	declined.Addr = addr(b)
+	w.want(InUse, declined)
+	w.after(600, Tick{})
+	w.must(selecting(1, a))
+	over := TakeLease{Addr: addr("10.67.0.14"), Declined: true}
+	w.must(over)
+	if w.view().LeaseCount() != 2 {
+		t.Errorf("%d leases, want 2", w.view().LeaseCount())
+	}
+}
+
+func TestTakeLease_WithoutEnd(t *testing.T) {
+	const a = "10.67.0.12"
+	w := newWorld(t, office())
+	for _, told := range []lease.Seconds{lease.Infinite, 3600} {
+		l := w.must(TakeLease{Client: client(1), Addr: addr(a), Left: lease.Infinite, AckedTime: told}).Lease
+		if l.Booked != lease.Never || l.Reusable != lease.Never {
+			t.Errorf("taken in as %+v", l)
+		}
+	}
+}

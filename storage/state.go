@@ -12,7 +12,6 @@
 //	level.go                the feature level that each command needs
 //	apply.go                Apply: one log entry, command by command
 //	bind.go judge.go        whether a client gets the address that it requests
-//	bindrefusal.go          the results for a client that does not get it
 //	identity.go entitle.go  a client's identity and leases; the addresses that it is entitled to
 //	choose.go               the choice of an address for a client
 //	booking.go quota.go     the length of a booking; limits on the number of leases
@@ -28,7 +27,6 @@
 //	bootp.go ia.go          special rules for BOOTP clients and DHCPv6 clients
 //	names.go                the names of clients that move, send none, or have a reserved name
 //	apply_lease.go          offers, releases, and operators' lease commands
-//	apply_delete.go         deletions of leases
 //	apply_decline.go        addresses that were found in use
 //	apply_config.go         activation of a configuration
 //	trail.go                the old and new values of audit records
@@ -37,7 +35,7 @@
 //	apply_source.go         inventories that own reservations
 //	apply_receiver.go       event receivers and their progress
 //	apply_cluster.go        nodes, buckets, tokens, levels
-//	drain.go draincause.go  drained nodes, and the causes
+//	drain.go                drained nodes, and the causes
 //	apply_authority.go      the replacement of the certificate authority
 //	recovery.go             the recovery after a restore from a backup
 //	restored.go waits.go    which leases of the backup are certain; how long each pool stays closed
@@ -50,7 +48,6 @@
 //	view.go                 read-only access to the state; traces of address searches
 //	uncommitted.go          bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go   serialization of the state
-//	encodenodes.go          serialization of the members
 //	fork.go                 a private state that shares its data with a frozen one
 //	digest.go               comparison of states between nodes; consistency checks
 //	formerrules.go          the longer rules of lower feature levels

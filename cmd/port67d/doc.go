@@ -11,7 +11,6 @@
 //	container.go                                                     the addresses of hosts in manifests
 //	rebuild.go                                                       the commands that create a new cluster from this node's data
 //	nodefile.go settings.go yaml.go nearest.go                       a node's local settings, from file, flags and environment
-//	bootkeys.go certificatekeys.go keakeys.go roomkeys.go signin.go  the settings of single subjects
 //	ports.go                                                         the check whether other programs have the ports
 //	paths.go unit.go                                                 the check whether the node, under its systemd unit, can use its paths
 //	dev.go sample.go                                                 port67d dev, and its configuration for a real link

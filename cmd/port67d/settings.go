@@ -13,10 +13,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"port67/cluster"
 	"port67/cmd/port67d/node"
+	"port67/ops/keaapi"
+	"port67/server/admin/sso"
+	"port67/server/boot/tftp"
 	"port67/server/diag/lastseen"
+	"port67/storage/access"
 	"port67/storage/config"
 )
 
@@ -441,4 +446,227 @@ func checkTogether(s *node.Settings, file string, words map[string]rawValue) set
 		used[l.addr] = l.key
 	}
 	return problems
+}
+
+// certificateKeys returns the node file keys for the certificates of the admin port.
+func certificateKeys(path func(func(*node.Settings) *string) func(*node.Settings, rawValue) error,
+) []settingKey {
+	return []settingKey{
+		{path: "admin.tls-certificate", text: "PEM file with your site's certificate for the console and the " +
+			"API, followed by its intermediate certificates", value: absolutePath,
+			example: "/etc/port67/site.crt", unset: "only the node's certificate",
+			take: path(func(s *node.Settings) *string { return &s.SiteCertificate })},
+		{path: "admin.tls-key", text: "PEM file with the private key of admin.tls-certificate",
+			value: absolutePath, example: "/etc/port67/site.key", unset: "none",
+			take: path(func(s *node.Settings) *string { return &s.SiteKey })},
+		{path: "admin.names", text: "further DNS names of this node, for its certificate from the cluster; " +
+			"login links use the first name", value: "DNS names", example: "dhcp.example.org", unset: "none",
+			list: true, take: takeAdminNames},
+	}
+}
+
+func takeAdminNames(s *node.Settings, word rawValue) error {
+	for _, v := range word.values {
+		bad := func(label string) bool { return !cluster.ValidName(label) }
+		if len(v) > 253 || net.ParseIP(v) != nil || slices.ContainsFunc(strings.Split(v, "."), bad) {
+			return fmt.Errorf("%q: not a DNS name, as in dhcp.example.org", v)
+		}
+	}
+	s.AdminNames = word.values
+	return nil
+}
+
+// bootKeys returns the node file keys for boot files.
+func bootKeys(one func(func(*node.Settings, string) error) func(*node.Settings, rawValue) error,
+	path func(func(*node.Settings) *string) func(*node.Settings, rawValue) error,
+	onOff func(func(*node.Settings) *bool) func(*node.Settings, rawValue) error,
+) []settingKey {
+	return []settingKey{
+		{path: "boot.folder", text: "folder whose files the node serves, together with boot-scripts, over TFTP " +
+			"and on HTTP port 6780", value: absolutePath, example: "/usr/lib/ipxe", unset: "off",
+			take: path(func(s *node.Settings) *string { return &s.BootFolder })},
+		{path: "boot.rate", text: "maximum rate of all transfers of boot files together",
+			value: "rate in Mbit/s, or off", example: "100Mbit/s", take: one(takeBootRate),
+			unset: "half the speed of the interface of peer.listen, or 500Mbit/s if that is unknown"},
+		{path: "boot.tftp-block-size", text: "maximum size of a TFTP block, for jumbo frames, or for a path " +
+			"whose MTU is smaller than the node knows. Subtract 32 from the MTU, or 52 for IPv6", value: "octets, from 512 to 65464",
+			example: "1368", unset: "what fits into the MTU of the route, up to an MTU of 1500", take: one(takeBootBlockSize)},
+		{path: "boot.tftp-single-port", text: "whether TFTP uses only port 69, for firewalls and containers. " +
+			"Transfers are then slower, because they have no windows", value: switchValue, example: "on",
+			preset: "off", take: onOff(func(s *node.Settings) *bool { return &s.BootOnePort })},
+	}
+}
+
+func takeBootBlockSize(s *node.Settings, v string) (err error) {
+	if s.BootBlockSize, err = strconv.Atoi(v); err != nil || s.BootBlockSize < tftp.BlockDefault ||
+		s.BootBlockSize > tftp.BlockMax {
+		return fmt.Errorf("%q: must be a number from %d to %d, such as 1368", v, tftp.BlockDefault, tftp.BlockMax)
+	}
+	return nil
+}
+
+func takeBootRate(s *node.Settings, v string) error {
+	if on, err := config.ParseBool(v); err == nil && !on {
+		s.BootRate = -1
+		return nil
+	}
+	number, unit := strings.CutSuffix(v, "Mbit/s")
+	n, err := strconv.ParseUint(strings.TrimSpace(number), 10, 20)
+	if !unit || err != nil || n == 0 {
+		return fmt.Errorf("%q: must be a rate such as 100Mbit/s, or off", v)
+	}
+	s.BootRate = int64(n) * 1e6
+	return nil
+}
+
+// keaKeys returns the node file keys for Kea's command API.
+func keaKeys(listen func(func(*node.Settings) *string) func(*node.Settings, rawValue) error,
+	onOff func(func(*node.Settings) *bool) func(*node.Settings, rawValue) error,
+) []settingKey {
+	return []settingKey{
+		{path: "kea.listen", text: "address and port for Kea's commands, in addition to " + keaapi.Path +
+			" at admin.listen", value: listenValue, example: "127.0.0.1:8000", unset: "off",
+			take: listen(func(s *node.Settings) *string { return &s.KeaListen })},
+		{path: "kea.tls", text: "whether kea.listen uses HTTPS (if off, passwords are sent unencrypted)",
+			value: switchValue, example: "off", preset: "on",
+			take: onOff(func(s *node.Settings) *bool { return &s.KeaTLS })},
+	}
+}
+
+// roundTripMax is the largest value of peer.round-trip. A node counts as out of touch after 3 s.
+const roundTripMax = 300 * time.Millisecond
+
+// roomKeys returns the keys that say where a node is. one and onOff build parsers for single values.
+func roomKeys(one func(func(*node.Settings, string) error) func(*node.Settings, rawValue) error,
+	onOff func(func(*node.Settings) *bool) func(*node.Settings, rawValue) error,
+) []settingKey {
+	return []settingKey{
+		{
+			path: "room", text: "name of the room or site of this node; nodes in one room can fail together",
+			value: "1 to 63 letters, digits, hyphens and dots", example: "east", unset: "none", take: one(takeRoom),
+		},
+		{
+			path: "witness", text: "vote and store the leases, but serve no clients", value: switchValue,
+			example: "off", preset: "off", take: onOff(func(s *node.Settings) *bool { return &s.Witness }),
+		},
+		{
+			path: "peer.round-trip", text: "longest round trip between two nodes, which lengthens the timeouts",
+			value: "duration of at most 300ms", example: "80ms", unset: "the nodes are on one site",
+			take: one(takeRoundTrip),
+		},
+	}
+}
+
+func takeRoom(s *node.Settings, v string) error {
+	if !cluster.ValidName(v) {
+		return fmt.Errorf("%q: a room must consist of 1 to 63 letters, digits, hyphens and dots, as in east", v)
+	}
+	s.Room = v
+	return nil
+}
+
+func takeRoundTrip(s *node.Settings, v string) (err error) {
+	if s.RoundTrip, err = time.ParseDuration(v); err != nil || s.RoundTrip < 0 || s.RoundTrip > roundTripMax {
+		return fmt.Errorf("%q: must be a duration of at most %v, as in 80ms; ping shows it", v, roundTripMax)
+	}
+	return nil
+}
+
+// signInKeys returns the node file keys for single sign-on.
+func signInKeys() []settingKey {
+	text := func(of func(*sso.Options) *string) func(*node.Settings, rawValue) error {
+		return func(s *node.Settings, word rawValue) error {
+			*of(&s.SignIn) = strings.Join(word.values, "")
+			return nil
+		}
+	}
+	return []settingKey{
+		{path: "sign-in.issuer", text: "single sign-on: URL of the OpenID Connect provider", value: "https URL",
+			example: "https://login.example.org", unset: "none", take: func(s *node.Settings, word rawValue) error {
+				return takeHTTPS(&s.SignIn.Issuer, word)
+			}},
+		{path: "sign-in.client-id", text: "single sign-on: client ID of this cluster at the provider", value: "text", example: "port67",
+			take: text(func(o *sso.Options) *string { return &o.ClientID })},
+		{path: "sign-in.secret-file", text: "single sign-on: file with the client secret", value: absolutePath,
+			example: "/etc/port67/sign-in.secret", take: func(s *node.Settings, word rawValue) error {
+				return takePath(&s.SignIn.SecretFile, strings.Join(word.values, ""))
+			}},
+		{path: "sign-in.url", text: "single sign-on: URL of this node's web console",
+			value: "https URL without a path", example: "https://n1.example.org:6702", take: takeConsole},
+		{path: "sign-in.accounts", text: "single sign-on: VALUE=ACCOUNT pairs that map claim values to " +
+			"accounts (the first match applies)", value: "pairs of a value and an account",
+			example: "netops=operators", list: true, take: takeGrants},
+		{path: "sign-in.claim", text: "single sign-on: claim to compare with sign-in.accounts", value: "text", example: "memberOf",
+			preset: "groups", take: text(func(o *sso.Options) *string { return &o.Claim })},
+		{path: "sign-in.person", text: "single sign-on: claim that names the person in audit records",
+			value: "text", example: "preferred_username", preset: "email",
+			take: text(func(o *sso.Options) *string { return &o.Person })},
+		{path: "sign-in.scopes", text: "single sign-on: scopes to request besides openid",
+			value: "list of scopes", example: "groups",
+			preset: "profile,email", list: true, take: func(s *node.Settings, word rawValue) error {
+				s.SignIn.Scopes = word.values
+				return nil
+			}},
+	}
+}
+
+// takeHTTPS parses an https URL without user, query or fragment.
+func takeHTTPS(to *string, word rawValue) error {
+	v := strings.Join(word.values, "")
+	u, err := url.Parse(v)
+	if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return fmt.Errorf("%q: must be an https URL, as in https://login.example.org", v)
+	}
+	*to = v
+	return nil
+}
+
+// takeConsole parses the URL of the console, which must not have a path.
+func takeConsole(s *node.Settings, word rawValue) error {
+	err := takeHTTPS(&s.SignIn.URL, word)
+	s.SignIn.URL = strings.TrimSuffix(s.SignIn.URL, "/")
+	if err == nil && strings.Count(s.SignIn.URL, "/") > 2 {
+		err = fmt.Errorf("%q: the console's URL must not have a path: give only its host and port", s.SignIn.URL)
+	}
+	return err
+}
+
+// takeGrants parses VALUE=ACCOUNT pairs. A value may contain =, but an account name cannot.
+func takeGrants(s *node.Settings, word rawValue) error {
+	for _, v := range word.values {
+		i := strings.LastIndexByte(v, '=')
+		if i < 1 || !access.ValidName(v[i+1:]) {
+			return fmt.Errorf("%q: must be a claim value from the provider and an account name, as in "+
+				"netops=operators", v)
+		}
+		s.SignIn.Grants = append(s.SignIn.Grants, sso.Grant{Value: v[:i], Account: v[i+1:]})
+	}
+	return nil
+}
+
+// missingForSignIn describes the settings that single sign-on still needs. It returns "" if the settings are
+// complete or single sign-on is off.
+func missingForSignIn(s *node.Settings) string {
+	var missing []string
+	needed := []struct {
+		key   string
+		there bool
+	}{
+		{"issuer", s.SignIn.Issuer != ""}, {"client-id", s.SignIn.ClientID != ""},
+		{"secret-file", s.SignIn.SecretFile != ""}, {"url", s.SignIn.URL != ""}, {"accounts", len(s.SignIn.Grants) > 0},
+	}
+	for _, n := range needed {
+		if !n.there {
+			missing = append(missing, n.key)
+		}
+	}
+	switch {
+	case len(missing) == len(needed):
+		return ""
+	case len(missing) > 0:
+		return "missing " + strings.Join(missing, ", ") + ": set all required sign-in keys, or none"
+	case s.AdminListen == "":
+		return "the console is off: set admin.listen"
+	}
+	return ""
 }

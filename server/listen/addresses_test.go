@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"net/netip"
 	"testing"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // DNS queries are answered at the IPv6 addresses of served interfaces, including those without IPv4.
@@ -17,5 +20,37 @@ func TestListener_Addresses6(t *testing.T) {
 	}})
 	if got, want := fmt.Sprint(l.Addresses6()), "[2001:db8:1::2 2001:db8:3::2]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestLastingAddresses6(t *testing.T) {
+	tableWith := func(flagsOf map[string]int) *table {
+		served := &link{index: 1, served6: true}
+		out := &table{byIndex: map[int]*link{1: served}, sorted: []*link{served}, local: map[netip.Addr]bool{}}
+		for text, flags := range flagsOf {
+			a, err := netlink.ParseAddr(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			a.LinkIndex = 1
+			a.Flags = flags
+			out.add(*a)
+		}
+		return out
+	}
+	all := tableWith(map[string]int{
+		"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_PERMANENT | unix.IFA_F_DADFAILED,
+		"fe80::2/64":        unix.IFA_F_PERMANENT,
+		"2001:db8::aaaa/64": unix.IFA_F_TEMPORARY, "2001:db8::1:5/128": unix.IFA_F_PERMANENT,
+		"2001:db8::1:6/64": 0,
+	})
+	if got, want := fmt.Sprint(all.lastingAddresses6()), "[2001:db8::2 2001:db8::3]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if !all.same(tableWith(map[string]int{"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_PERMANENT})) {
+		t.Error("the end of a temporary address is reported as a change")
+	}
+	if all.same(tableWith(map[string]int{"2001:db8::2/64": unix.IFA_F_PERMANENT})) {
+		t.Error("the end of a lasting address is not reported as a change")
 	}
 }

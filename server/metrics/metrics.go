@@ -408,3 +408,100 @@ func orFine(f func() error) func() error {
 	}
 	return f
 }
+
+// newNotSent creates the counters of messages that did not leave the node.
+func (m *Metrics) newNotSent() {
+	m.notSent = m.counters("replies_not_sent_total",
+		"Replies that did not leave the node, by reason: next_hop (no answer to ARP or neighbour discovery), "+
+			"no_route, no_buffer (full neighbour table or interface queue), send_buffer, firewall, interface "+
+			"or other.", "reason")
+	for _, f := range outcome.SendFaults() {
+		m.notSent.WithLabelValues(f.String())
+	}
+}
+
+// NotSent counts a reply that the listener could not send.
+func (m *Metrics) NotSent(f outcome.SendFault) { m.notSent.WithLabelValues(f.String()).Inc() }
+
+// newNames creates the metrics for DNS queries, and for updates of external DNS zones.
+func (m *Metrics) newNames(r server.Reader) {
+	m.queries = m.counters("dns_questions_total",
+		"DNS queries for client names, by response code. The code none means that the datagram was not a "+
+			"DNS message. The codes queue_full and too_long count queries that a node without a quorum has "+
+			"dropped.", "rcode")
+	m.transfers = m.counters("dns_transfers_total",
+		"Zone transfers requested by secondary servers, by result: done, slow (the server did not read "+
+			"the zone in time), broken (the server closed the connection) or busy (other transfers were running "+
+			"the whole time).", "result")
+	m.updates = m.countersByResult("dns_updates_total",
+		"Updates that this node has sent to an external DNS zone, by result: written (a name was "+
+			"added or removed) or, for a failed update, the server's response. The result silent means "+
+			"that the server did not respond.", "zone",
+		byResult{reader: r, names: zoneNames, results: []string{"written"}})
+	m.waiting = m.gauges("dns_names_waiting",
+		"Names that are waiting to be added to or removed from an external DNS zone. Reported by the "+
+			"leader.", "zone")
+}
+
+// NamesWritten counts updates of a zone by their result.
+func (m *Metrics) NamesWritten(zone, result string, count int) {
+	m.updates.WithLabelValues(zone, result).Add(float64(count))
+}
+
+// NamesWaiting sets the number of names that are waiting to be written to a zone.
+func (m *Metrics) NamesWaiting(zone string, count int) {
+	m.waiting.WithLabelValues(zone).Set(float64(count))
+}
+
+// Asked counts a DNS query by its response code, or by the reason why it was dropped.
+func (m *Metrics) Asked(rcode string) { m.queries.WithLabelValues(rcode).Inc() }
+
+// Transferred counts a zone transfer to a secondary server by its result.
+func (m *Metrics) Transferred(result string) { m.transfers.WithLabelValues(result).Inc() }
+
+func (m *Metrics) newBoot() {
+	m.bootRequests = m.counters("boot_requests_total",
+		"Requests for boot files, by protocol (tftp or http) and result: sent, refused, broken (the transfer "+
+			"began but did not end) or busy (too many transfers or connections), and for tftp also repeated (the "+
+			"transfer is in progress) or invalid (not a read request). dhcpctl device shows the reason.",
+		"protocol", "result")
+	for _, result := range []string{"sent", "refused", "broken", "busy"} { // Each series starts at 0.
+		m.bootRequests.WithLabelValues("tftp", result)
+		m.bootRequests.WithLabelValues("http", result)
+	}
+	for _, result := range []string{"repeated", "invalid"} {
+		m.bootRequests.WithLabelValues("tftp", result)
+	}
+}
+
+// BootRequest counts a request for a boot file that has ended.
+func (m *Metrics) BootRequest(protocol, result string) {
+	m.bootRequests.WithLabelValues(strings.ToLower(protocol), result).Inc()
+}
+
+// newReceivers creates the metrics of the configured event receivers.
+func (m *Metrics) newReceivers(r server.Reader) {
+	m.events = m.countersByResult("receiver_events_total",
+		"Events for a receiver, by result: told (delivered by this node), failed (a failed attempt), "+
+			"refused (rejected by the receiver) or lost (no longer in any node's history).",
+		"receiver",
+		byResult{reader: r, names: receiverNames, results: []string{"told", "failed", "refused", "lost"}})
+	m.behind = m.gauges("receiver_behind_seconds",
+		"Age of the oldest event that has not been delivered to a receiver. Reported by the leader.",
+		"receiver")
+}
+
+// EventsTold counts events for a receiver by the result of their delivery.
+func (m *Metrics) EventsTold(receiver, result string, count int) {
+	m.events.WithLabelValues(receiver, result).Add(float64(count))
+}
+
+// EventsBehind sets the age of the oldest undelivered event of a receiver. If gone is true, this node has
+// stopped sending to the receiver, and the series is removed.
+func (m *Metrics) EventsBehind(receiver string, behind time.Duration, gone bool) {
+	if gone {
+		m.behind.DeleteLabelValues(receiver)
+		return
+	}
+	m.behind.WithLabelValues(receiver).Set(behind.Seconds())
+}

@@ -11,10 +11,9 @@
 //	configured.go          the configured settings as an answer
 //	answer.go              the neutral form of an answer
 //	compare.go             the differences between two answers
-//	harmless.go benign.go  the differences that no client notices
+//	harmless.go            the differences that no client notices
 //	cause.go               why a difference occurs, and the remedy
 //	tally.go               the clients of each difference, and the first line of a report
-//	group.go               joins the differences that have the same cause
 //
 // No type of this package is safe for concurrent use.
 //

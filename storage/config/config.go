@@ -13,18 +13,14 @@
 //	subnet.go pool.go addrrange.go  shared networks and subnets; pools; address ranges
 //	ipv6.go                         IPv6 subnets and prefix delegation
 //	reservation.go identifier.go    reservations, and the identifiers that match clients
-//	identifiertext.go otherform.go  the text of identifiers, and client identifiers that mean the same
-//	windowsid.go                    client identifiers as Windows writes them
+//	identifiertext.go               the text of identifiers
 //	replysize.go                    the warning about options that do not fit into a reply
 //	record.go                       reservations that are stored outside the configuration
-//	recordsubnet.go                 the subnets in which they apply
-//	recordextras.go                 their boot fields and other extras
 //	source.go                       inventories that own reservations
 //	column.go                       the meanings of the columns of a table
 //	compiled.go lookup.go           the compiled form and its look-ups
 //	inherit.go audience.go          the effective settings of one client; the clients of a pool
 //	ceilings.go estimates.go        the longest lease times of each address; their estimates below level 10
-//	ceilingtable.go                 the table of these times
 //	singlepool.go                   pools for one device
 //	covering.go                     reserved prefixes that contain a subnet
 //	class.go byclass.go period.go   restrictions by class and by time
@@ -37,11 +33,9 @@
 //	bootfiles.go                    the files that a node needs, including those of each machine
 //	leasetime.go                    lease times, T1 and T2
 //	layout.go limits.go             client identity, reply layout, probes; rate limits and quotas
-//	validate.go validateoption.go   validation, in addition to the checks in the files above
-//	validatereservation.go          validation of reservations
+//	validate.go                     validation, in addition to the checks in the files above
 //	warning.go mistakes.go          settings that are valid but probably unintended
 //	diff.go flatten.go step.go      descriptions of changes
-//	diffvalues.go                   old and new values, for the audit trail
 //	level.go                        the feature level that a configuration needs
 //	former.go                       the order of classes and the defaults of lower feature levels
 //	names.go zone.go reverse.go     DNS names of clients; zones on DNS servers; reverse names

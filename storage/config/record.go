@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sort"
 
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -276,4 +277,128 @@ func (c *Compiled) byAddress() map[netip.Addr]*CompiledReservation {
 		}
 	}
 	return all
+}
+
+// A record stores the prefix that its subnet had when the record was written. Prefixes change, so the present
+// subnet is derived (design/configuration.md#the-subnet-of-a-record).
+
+// has reports whether r applies in s. A record without an address applies in every subnet that has taken
+// over a part of its prefix. An address may have got another use while its record had no effect.
+func (s *CompiledSubnet) has(r *reservation.Record) bool {
+	switch {
+	case r.Subnet == s.Prefix:
+		return true
+	case s.Link.of.exactPrefixes || s.Delegates:
+		return false
+	case r.Address.IsValid():
+		return s.Prefix.Contains(r.Address) && s.WhyNotReserved(r.Address) == "" &&
+			!slices.Contains(s.Neighbours(), r.Address)
+	}
+	return s.Prefix.Overlaps(r.Subnet)
+}
+
+// SubnetsFor returns the subnets in which r applies. Only a record without an address can have several.
+func (c *Compiled) SubnetsFor(r *reservation.Record) (out []*CompiledSubnet) {
+	if s, ok := c.Subnet(r.Subnet); ok {
+		return append(out, s)
+	}
+	first := r.Spot().Addr
+	if s, ok := c.SubnetOf(first); ok && s.has(r) {
+		out = append(out, s)
+	}
+	if r.Address.IsValid() {
+		return out
+	}
+	later := sort.Search(len(c.bySubnet), func(i int) bool { return first.Less(c.bySubnet[i].Prefix.Addr()) })
+	for _, s := range c.bySubnet[later:] {
+		if !r.Subnet.Overlaps(s.Prefix) {
+			break
+		}
+		if s.has(r) {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// Planned returns c as if it had other records, without compiling it again. Only the links that are served
+// without a quorum use these records, and only when they are found by an address.
+func (c *Compiled) Planned(records *reservation.Book) *Compiled {
+	next := new(*c)
+	next.records = records
+	next.bySubnet = slices.Clone(c.bySubnet)
+	for _, l := range c.Links {
+		if !l.servesWithoutQuorum() {
+			continue
+		}
+		link := new(*l)
+		link.of = next
+		link.Subnets = nil
+		for _, s := range l.Subnets {
+			sub := new(*s)
+			sub.Link = link
+			link.Subnets = append(link.Subnets, sub)
+			next.bySubnet[s.Number] = sub
+		}
+	}
+	return next
+}
+
+// The positions in reservation.Record.Extras. They are stored, so a further position goes to the end.
+const (
+	extraNextServer = iota
+	extraServerName
+	extraBootFile
+	extraUserContext
+	extraAlwaysSend
+	extraNeverSend
+	extraAlwaysSend6
+	extraNeverSend6
+	extrasLen
+)
+
+// loadExtras replaces the fields of r that a record has among its extras.
+func (r *Reservation) loadExtras(from *reservation.Record) {
+	var x [extrasLen][]byte
+	copy(x[:], from.Extras)
+	r.NextServer, _ = netip.AddrFromSlice(x[extraNextServer])
+	r.ServerName, r.BootFile = string(x[extraServerName]), string(x[extraBootFile])
+	r.UserContext = string(x[extraUserContext])
+	r.AlwaysSend, r.NeverSend = loadCodes[uint8](x[extraAlwaysSend]), loadCodes[uint8](x[extraNeverSend])
+	r.AlwaysSend6, r.NeverSend6 = loadCodes[uint16](x[extraAlwaysSend6]), loadCodes[uint16](x[extraNeverSend6])
+}
+
+// storedExtras is the inverse of loadExtras. It omits unset values at the end.
+func (r *Reservation) storedExtras() [][]byte {
+	x := [extrasLen][]byte{
+		extraNextServer:  r.NextServer.AsSlice(),
+		extraServerName:  []byte(r.ServerName),
+		extraBootFile:    []byte(r.BootFile),
+		extraUserContext: []byte(r.UserContext),
+		extraAlwaysSend:  storedCodes(r.AlwaysSend),
+		extraNeverSend:   storedCodes(r.NeverSend),
+		extraAlwaysSend6: storedCodes(r.AlwaysSend6),
+		extraNeverSend6:  storedCodes(r.NeverSend6),
+	}
+	for n := len(x); n > 0; n-- {
+		if len(x[n-1]) > 0 {
+			return slices.Clone(x[:n])
+		}
+	}
+	return nil
+}
+
+// storedCodes returns option codes with two bytes each.
+func storedCodes[C uint8 | uint16](codes []C) (out []byte) {
+	for _, code := range codes {
+		out = binary.BigEndian.AppendUint16(out, uint16(code))
+	}
+	return out
+}
+
+func loadCodes[C uint8 | uint16](b []byte) (out []C) {
+	for ; len(b) >= 2; b = b[2:] {
+		out = append(out, C(binary.BigEndian.Uint16(b)))
+	}
+	return out
 }

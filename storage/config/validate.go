@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"port67/internal/humanize"
 	"port67/storage/lease"
 	"port67/storage/option"
 	"port67/storage/option6"
@@ -311,3 +313,512 @@ func EditDistance(a, b string) int { return option.EditDistance(a, b) }
 
 // ParseBool reads the common words for yes and no.
 func ParseBool(s string) (bool, error) { return option.ParseBool(s) }
+
+// options checks the options of one protocol in the mapping at path. Their level inherits from outer.
+func (v *validator) options(path string, values []OptionValue, outer *Effective) {
+	total := 0
+	for i, o := range values {
+		at := o.path(path)
+		switch {
+		case i == 0:
+		case o.nth == 0 && values[i-1].Code >= o.Code:
+			v.problem(at, "option %d is listed twice or out of order: list each option once, by ascending code",
+				o.Code)
+		case values[i-1].nth > 0 && values[i-1].Code > o.Code:
+			v.problem(at, "option %d is out of order: list options by ascending code", o.Code)
+		}
+		if o.Template {
+			v.template(at, o.Value())
+		} else if o.nth > 0 && len(o.Classes) == 0 {
+			v.problem(at, "no classes: list the classes that get the value, or write the value without classes")
+		}
+		v.guard(at+".classes", o.Classes)
+		if o.definitions != nil {
+			total += v.option(at, o.four, outer)
+		} else {
+			total += v.option6(at, o.six)
+		}
+	}
+	if total > levelOctetsMax {
+		v.problem(path, "%d octets in total: at most %d at one level", total, levelOctetsMax)
+	}
+}
+
+// option checks one option of a level that inherits from outer, and returns the length of its value in
+// octets.
+func (v *validator) option(at string, o Option, outer *Effective) int {
+	if why := RefusedOption(o.Code); why != "" {
+		v.problem(at, "option %d %s", o.Code, why)
+	}
+	def := v.definitions.ByCode(o.Code)
+	if len(o.Data) == 0 && !def.Type.Empty() && !def.Type.None {
+		v.problem(at, "empty value: at least one octet is required; omit the option if you do not want to send it")
+	}
+	if len(o.Data) > optionOctetsMax {
+		v.problem(at, "%d octets: at most %d", len(o.Data), optionOctetsMax)
+	}
+	pxe := o.Code == optionVendorClass && bytes.HasPrefix(o.Data, []byte("PXEClient"))
+	if pxe && !v.config.sets(optionVendor) { // W-021
+		v.problem(at, "PXEClient is set, but vendor-encapsulated-options is not set anywhere, so firmware would "+
+			"look for a boot server on port 4011: set that option, or remove this one")
+	}
+	if o.Space != "" {
+		v.composed(at, o, def, outer)
+	}
+	return len(o.Data)
+}
+
+// composed checks an option that consists of sub-options, on its own and merged with the inherited
+// sub-options.
+func (v *validator) composed(at string, o Option, def option.Def, outer *Effective) {
+	if !v.definitions.Composed(def, o.Data, o.Space) {
+		v.problem(at, "the value is not a list of the defined sub-options of %s in ascending order: enter them "+
+			"again", o.Space)
+		return
+	}
+	above, _ := outer.composed(o.Code)
+	if above.Space != o.Space {
+		return
+	}
+	merged, fits := option.Merge(o.Space, above.Data, o.Data)
+	if !fits {
+		v.problem(at, "with the sub-options of the level above, one enterprise has more than 255 octets")
+	}
+	if len(merged) > optionOctetsMax {
+		v.problem(at, "%d octets with the sub-options of the level above: at most %d", len(merged),
+			optionOctetsMax)
+	}
+}
+
+// composed returns an option that is made of sub-options.
+func (e *Effective) composed(code uint8) (Option, bool) {
+	i, ok := slices.BinarySearchFunc(e.Options, code, byCode)
+	if !ok || e.Options[i].Space == "" {
+		return Option{}, false
+	}
+	return e.Options[i], true
+}
+
+// checkCodes checks a list of options of either protocol, such as always-send. No option may be in always6.
+func checkCodes[C comparable](v *validator, path string, codes, always6 []C, name, refused func(C) string) {
+	for i, code := range codes {
+		at := path + "[" + strconv.Itoa(i) + "]"
+		if why := refused(code); why != "" {
+			v.problem(at, "option %v %s", code, why)
+		}
+		if slices.Contains(codes[:i], code) {
+			v.problem(at, "option %s is listed twice: remove one", name(code))
+		}
+		if slices.Contains(always6, code) {
+			v.problem(at, "option %s is also in always-send6: remove one", name(code))
+		}
+	}
+}
+
+// definitionSet holds the names and codes that are already in use, each with the path of its first use.
+type definitionSet struct {
+	names map[string]string
+	codes map[uint8]string
+}
+
+func newDefinitionSet() *definitionSet {
+	return &definitionSet{names: make(map[string]string), codes: make(map[uint8]string)}
+}
+
+// optionDefinitions checks the definitions of options that are not in the registry.
+func (v *validator) optionDefinitions() {
+	seen := newDefinitionSet()
+	for i := range v.config.OptionDefinitions {
+		o := &v.config.OptionDefinitions[i]
+		path := "option-definitions[" + strconv.Itoa(i) + "]"
+		if code, ok := option.Known(o.Name); ok && (code != o.Code || option.Reserved(code)) {
+			v.problem(path+".name", "%s is a standard option: choose another name", o.Name)
+		}
+		if option.Reserved(o.Code) {
+			v.problem(path+".code", "%d is the standard option %s: codes from 224 to 254 are free for private use "+
+				"(RFC 3942 §4)", o.Code, v.definitions.Name(o.Code))
+		}
+		v.definition(path, o, 1, seen)
+		v.encapsulates(path, o.Space, 1)
+	}
+}
+
+// definition checks one option or sub-option on its own and against the earlier definitions. Valid codes are
+// first to 254.
+func (v *validator) definition(path string, o *OptionDefinition, first uint8, seen *definitionSet) {
+	if why := checkName(o.Name); why != "" {
+		v.problem(path+".name", "%s", why)
+	} else if first, taken := seen.names[o.Name]; taken {
+		v.problem(path+".name", "%s is already defined by %s: use a unique name", o.Name, first)
+	} else {
+		seen.names[o.Name] = path
+	}
+	if o.Code < first || o.Code == 255 {
+		v.problem(path+".code", "%d: the code must be from %d to 254", o.Code, first)
+	} else if at, taken := seen.codes[o.Code]; taken {
+		v.problem(path+".code", "%d is already defined by %s: use a unique code", o.Code, at)
+	} else {
+		seen.codes[o.Code] = path
+	}
+	for i, name := range o.Fields {
+		at := path + ".fields[" + strconv.Itoa(i) + "]"
+		if why := checkName(name); why != "" {
+			v.problem(at, "%s", why)
+		} else if slices.Contains(o.Fields[:i], name) {
+			v.problem(at, "%s is listed twice: use a unique name", name)
+		}
+	}
+	if o.Space != "" {
+		if len(o.Type) > 0 || len(o.Fields) > 0 || o.Repeat {
+			v.problem(path+".space", "cannot be combined with type, fields or repeat: a value consists of either "+
+				"fields or sub-options")
+		}
+		return
+	}
+	if _, err := option.ParseType(o.Type, o.Fields, o.Repeat); err != nil {
+		v.problem(path+".type", "%v", err)
+	}
+}
+
+// spaceDepthMax is the maximum nesting depth of sub-options: in an option, and in one of its sub-options.
+const spaceDepthMax = 2
+
+// encapsulates checks that space is defined, and that using it at this depth does not nest sub-options too
+// deeply. A space that contains itself fails this check.
+func (v *validator) encapsulates(path, space string, depth int) {
+	if space == "" {
+		return
+	}
+	s, err := v.definitions.Space(space)
+	if err != nil {
+		v.problem(path+".space", "%v", err)
+		return
+	}
+	for _, o := range s.Options {
+		if inner := o.Type.Space; inner != "" && depth == spaceDepthMax {
+			v.problem(path+".space", "%s contains sub-options of %s: sub-options can be nested at most %d deep",
+				space, inner,
+				spaceDepthMax)
+			return
+		}
+	}
+}
+
+// optionSpaces checks the configured spaces. Their sub-options are at depth 1 of the option that contains
+// them.
+func (v *validator) optionSpaces() {
+	for i := range v.config.OptionSpaces {
+		s := &v.config.OptionSpaces[i]
+		path := "option-spaces[" + strconv.Itoa(i) + "]"
+		if why := checkName(s.Name); why != "" {
+			v.problem(path+".name", "%s", why)
+		} else if s.Name == option.Enterprises {
+			v.problem(path+".name", "%s is reserved for option 125: give the space another name", s.Name)
+		}
+		for j, first := range v.config.OptionSpaces[:i] {
+			if first.Name == s.Name && s.Name != "" {
+				v.problem(path+".name", "%s is already defined by option-spaces[%d]: use a unique name", s.Name, j)
+			}
+			if first.Enterprise == s.Enterprise && s.Enterprise != 0 {
+				v.problem(path+".enterprise", "%d already has its sub-options in option-spaces[%d]: use one space per "+
+					"enterprise",
+					s.Enterprise, j)
+			}
+		}
+		seen := newDefinitionSet()
+		for j := range s.Options {
+			o := &s.Options[j]
+			at := path + ".options[" + strconv.Itoa(j) + "]"
+			v.definition(at, o, 0, seen)
+			v.encapsulates(at, o.Space, 2)
+		}
+	}
+}
+
+// words describes the code and type of o.
+func (o *OptionDefinition) words() string {
+	def, err := o.compiled()
+	if err != nil {
+		return strconv.Itoa(int(o.Code))
+	}
+	return fmt.Sprintf("%d, %s", o.Code, def.Type)
+}
+
+// FormatValue returns the value of an option on one line, in the syntax of the configuration.
+func FormatValue(d *option.Definitions, o Option) string {
+	return option.Format(d.Value(d.ByCode(o.Code), o.Data, o.Space))
+}
+
+// The options that tell firmware that there is a boot server, and where it is (RFC 2132 §9.13, §8.4).
+const (
+	optionVendorClass = 60
+	optionVendor      = 43
+)
+
+// sets reports whether any level of c sets the option code, even if only for certain classes. Global
+// reservations are skipped, because release 0.1.0 skips them and Apply must decide as its nodes do: see
+// Validate.
+func (c *Config) sets(code uint8) bool {
+	others := *c
+	others.Reservations = nil
+	return others.anywhere(func(s *Settings) bool {
+		return slices.ContainsFunc(s.Options, func(o Option) bool { return o.Code == code }) ||
+			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Code == code })
+	})
+}
+
+// anywhere reports whether inOne is true for the settings of any level of c.
+func (c *Config) anywhere(inOne func(*Settings) bool) bool {
+	for s := range c.everySettings {
+		if inOne(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckHostname checks that s is a host name: labels of letters, digits and hyphens (RFC 1123 §2.1). It also
+// accepts underscores, because devices and host lists use them.
+func CheckHostname(s string) error {
+	if len(s) > 253 {
+		return fmt.Errorf("%d octets: at most 253", len(s))
+	}
+	for label := range strings.SplitSeq(s, ".") {
+		if label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' {
+			return fmt.Errorf("%q is not a host name: a label must have 1 to 63 letters, digits or hyphens, and "+
+				"must not begin or end with a hyphen", s)
+		}
+		for _, r := range label {
+			if r >= utf8.RuneSelf || !isAlphanumeric(byte(r)) && r != '-' && r != '_' {
+				return fmt.Errorf("%q is not a host name: %q is not a letter, digit or hyphen", s, r)
+			}
+		}
+	}
+	return nil
+}
+
+func isAlphanumeric(c byte) bool {
+	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+}
+
+// linkName identifies a client on a link by one of its identifiers.
+type linkName struct{ link, name string }
+
+// reservations checks the reservations of a subnet, which inherit from outer. onLink holds the clients that
+// already have a reservation on each link.
+func (v *validator) reservations(path string, s *Subnet, prefixOK bool, outer *Effective, link string,
+	onLink map[linkName]string,
+) {
+	for i := range s.Reservations {
+		r := &s.Reservations[i]
+		at := path + ".reservations[" + strconv.Itoa(i) + "]"
+		v.reservation(at, link, r, outer, onLink)
+		if r.Address.IsValid() && v.reservedOnce(at, r.Address) && prefixOK {
+			v.reservedAddress(at+".address", r.Address, s)
+		}
+		v.reservedPrefix(at+".prefix", r.Prefix, s.Prefix)
+	}
+}
+
+// globalReservations checks the reservations that are in no subnet.
+func (v *validator) globalReservations() {
+	known := make(map[linkName]string)
+	for i := range v.config.Reservations {
+		r := &v.config.Reservations[i]
+		at := "reservations[" + strconv.Itoa(i) + "]"
+		v.reservation(at, "", r, v.global, known)
+		v.reservedPrefix(at+".prefix", r.Prefix, netip.Prefix{})
+		switch s := v.subnetOf(r.Address); {
+		case !r.Address.IsValid() || !v.reservedOnce(at, r.Address):
+		case s == nil:
+			v.problem(at+".address", "%s is not in any subnet: add its subnet, or correct the address", r.Address)
+		default:
+			v.reservedAddress(at+".address", r.Address, s)
+		}
+	}
+}
+
+// reservation checks everything in a reservation except its address. taken holds the clients that already
+// have a reservation.
+func (v *validator) reservation(at, link string, r *Reservation, outer *Effective,
+	taken map[linkName]string,
+) {
+	v.identifiers(at, r)
+	var names []string
+	if max(len(r.CircuitID), len(r.RemoteID), len(r.RelayID)) <= identifiersMax {
+		names = r.Names()
+	}
+	for _, name := range names {
+		key := linkName{link, name}
+		switch first, known := taken[key]; {
+		case !known:
+			taken[key] = at
+		case first == at:
+			v.problem(at, "%s is listed twice: remove one", name)
+		case link == "":
+			v.problem(at, "%s already has a global reservation: %s; a client can have only one", name, first)
+		default:
+			v.problem(at, "%s already has a reservation on this link: %s; a client can have only one", name, first)
+		}
+	}
+	for _, name := range r.AllHostnames() {
+		if err := CheckHostname(name); err != nil {
+			v.problem(at+".hostname", "%v", err)
+		}
+	}
+	n, keys := len(r.Hostnames), len(r.Hardware)+len(r.ClientID)
+	if n > 0 && (r.Hostname != "" || n != keys || n < 2) {
+		v.problem(at+".hostname", "%d names for %d identifiers: give one name, or one for each entry of "+
+			"hardware and client-id", n, keys)
+	}
+	if r.RARP && (len(r.Hardware) == 0 || !r.Address.IsValid()) {
+		v.problem(at+".rarp", "RARP maps an Ethernet address to an IPv4 address: set both hardware and address, "+
+			"or remove rarp")
+	}
+	if r.OneDevice && (len(r.Keys()) > 0 || !r.Address.IsValid() && !r.Prefix.IsValid()) {
+		v.problem(at+".one-device", "applies only to the address of a place or class: set address and one of "+
+			"circuit-id, remote-id, relay-id or class, or remove one-device")
+	}
+	checkValues(v, at, reservationKeys, r)
+	v.settings(at, &r.Settings, outer)
+}
+
+// reservedOnce checks that no earlier reservation has address a, which the reservation at path has.
+func (v *validator) reservedOnce(path string, a netip.Addr) bool {
+	if first, taken := v.reservedBy[a]; taken {
+		v.problem(path+".address", "%s is already the address of %s: an address can be reserved only once", a,
+			first)
+		return false
+	}
+	v.reservedBy[a] = path
+	return true
+}
+
+func (v *validator) reservedAddress(path string, a netip.Addr, s *Subnet) {
+	switch {
+	case !s.Prefix.Contains(a):
+		where := ""
+		for _, p := range v.prefixes {
+			if p.value.Contains(a) {
+				where = fmt.Sprintf(": move the reservation to subnets[%d], %s", p.index, p.value)
+			}
+		}
+		v.problem(path, "%s lies outside %s%s", a, s.Prefix, where)
+	case unusable(s.Prefix, a):
+		v.problem(path, "%s is the network or broadcast address of %s", a, s.Prefix)
+	case a == s.ServiceAddress:
+		v.problem(path, "%s is the service address of the subnet", a)
+	}
+}
+
+// identifiersMax is the maximum number of values per kind of identifier in a reservation.
+const identifiersMax = 16
+
+// identifiers checks the identifiers of r.
+func (v *validator) identifiers(path string, r *Reservation) {
+	device := len(r.Hardware)+len(r.ClientID)+len(r.DUID) > 0
+	place, class := r.placeKinds() != 0, len(r.Class) > 0
+	switch {
+	case !device && !place && !class:
+		v.problem(path, "no identifier: add hardware or client-id for a device; circuit-id, remote-id or "+
+			"relay-id for a place; or class")
+	case device && (place || class):
+		v.problem(path, "a reservation is for either a device (hardware, client-id) or a place (circuit-id, "+
+			"remote-id, relay-id, class): use two reservations, or a class whose test checks both")
+	case place && class:
+		v.problem(path+".class", "cannot be combined with circuit-id, remote-id or relay-id: check those values "+
+			"in the test of the class")
+	}
+	v.values(path, ByHardware, r.Hardware, func(b []byte) string {
+		if n := len(b); n != 6 {
+			return fmt.Sprintf("%d octets: an Ethernet address has 6; use client-id for other clients", n)
+		}
+		return ""
+	})
+	v.values(path, ByClientID, r.ClientID, func(b []byte) string {
+		if n := len(b); n < 2 || n > 255 {
+			return fmt.Sprintf("%d octets: must be 2 to 255 (RFC 2132 §9.14)", n)
+		}
+		return ""
+	})
+	v.duids(path+".duid", r.DUID)
+	subOption := func(b []byte) string {
+		if n := len(b); n == 0 || n > 255 {
+			return fmt.Sprintf("%d octets: must be 1 to 255 (RFC 3046 §2.0)", n)
+		}
+		return ""
+	}
+	v.values(path, ByCircuitID, r.CircuitID, subOption)
+	v.values(path, ByRemoteID, r.RemoteID, subOption)
+	v.values(path, ByRelayID, r.RelayID, subOption)
+	names := make([][]byte, 0, len(r.Class))
+	for i, name := range r.Class {
+		names = append(names, []byte(name))
+		switch at := elementOf(path+".class", i, len(r.Class)); {
+		case name == Known || name == Unknown:
+			v.problem(at, "%s cannot be used here, because having a reservation is what makes a client known", name)
+		case v.isLabel(name):
+			v.problem(at, "%s cannot be used here, because labels come from the client's reservation", name)
+		case strings.HasPrefix(name, notPrefix):
+			v.problem(at, "%s: a reservation cannot exclude a class", name)
+		default:
+			v.className(at, name, "")
+		}
+	}
+	v.values(path, ByClass, names, func([]byte) string { return "" })
+}
+
+// duids checks the DUIDs of a reservation. They have the same precedence as client identifiers.
+func (v *validator) duids(path string, list [][]byte) {
+	for i, b := range list {
+		if n := len(b); n < 3 || n > 130 {
+			v.problem(elementOf(path, i, len(list)), "%d octets: a DUID has 3 to 130, without the ff and the IAID "+
+				"that precede it in option 61", n)
+		}
+	}
+	if len(list) > identifiersMax {
+		v.problem(path, "%d values: at most %d", len(list), identifiersMax)
+	}
+	order := v.config.ReservationIdentifiers
+	if len(list) > 0 && len(order) > 0 && !slices.Contains(order, ByClientID) {
+		v.problem(path, "client-id is not in reservation-identifiers: add it there, otherwise no client matches")
+	}
+}
+
+// values checks the values of one kind of identifier. wrong returns why a value is invalid.
+func (v *validator) values(path string, by Identifier, list [][]byte, wrong func([]byte) string) {
+	at := path + "." + string(by)
+	for i, b := range list {
+		if why := wrong(b); why != "" {
+			v.problem(elementOf(at, i, len(list)), "%s", why)
+		}
+	}
+	if len(list) > identifiersMax {
+		v.problem(at, "%d values: at most %d", len(list), identifiersMax)
+	}
+	order := v.config.ReservationIdentifiers
+	if len(list) > 0 && len(order) > 0 && !slices.Contains(order, by) {
+		v.problem(at, "is not in reservation-identifiers: add it there, otherwise no client matches")
+	}
+}
+
+// elementOf returns the path of value i of the n values at path. A single value has no index.
+func elementOf(path string, i, n int) string {
+	if n == 1 {
+		return path
+	}
+	return path + "[" + strconv.Itoa(i) + "]"
+}
+
+// reservationIdentifiers checks the key reservation-identifiers.
+func (v *validator) reservationIdentifiers() {
+	list := v.config.ReservationIdentifiers
+	for i, by := range list {
+		at := "reservation-identifiers[" + strconv.Itoa(i) + "]"
+		if !slices.Contains(Identifiers(), by) {
+			v.problem(at, "%q: use one of %s", string(by), humanize.Commas(Identifiers(), Identifier.String))
+		} else if slices.Contains(list[:i], by) {
+			v.problem(at, "%s is listed twice: remove one", by)
+		}
+	}
+}

@@ -3,10 +3,8 @@
 // All tables are bounded and safe for concurrent use.
 //
 //	inprogress.go         which messages are being answered now
-//	peers.go              what the other nodes have answered, and which paths do not reach them
+//	peers.go              what clients have sent, what other nodes have answered, and which paths miss them
 //	overload.go           which other nodes have long queues, and which of them keep their clients
-//	repeats.go            what a client has sent before
-//	standby.go            messages that this node has left to another node
 //	balancer.go           how busy the nodes are, and how many clients the leader hands over
 //	backlog.go            how long proposals have been waiting for the log
 //	offers.go remote.go   which addresses are on offer, by this node and by others

@@ -450,3 +450,150 @@ func (n *Peers) Copy(x dhcp.Exchange, clock Clock) *Peers {
 	out.gone, out.pace, out.swamped = maps.Clone(n.gone), maps.Clone(n.pace), maps.Clone(n.swamped)
 	return out
 }
+
+// Unanswered implements dhcp.Peers.
+func (n *Peers) Unanswered(x dhcp.Exchange) bool {
+	now := n.clock.Now().UnixNano()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	m, ok := n.find(conversationOf(x))
+	if !ok || m.heard == 0 || now-m.heard > int64(retryWindow) {
+		return false
+	}
+	unheard := m.repeats >= unheardAfter-1 || now-m.heard >= int64(turn.RepeatedAfter)
+	return !m.answered || m.xid == x.XID && unheard
+}
+
+// Previous implements dhcp.Peers.
+func (n *Peers) Previous(x dhcp.Exchange) dhcp.Previous {
+	now := n.clock.Now()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	p, _ := n.previous(x, now)
+	return p
+}
+
+// ServedElsewhere implements dhcp.Peers for a node with a quorum, so it returns false.
+func (*Peers) ServedElsewhere(string) bool { return false }
+
+// previous returns the client's latest message of any kind before x, and whether there is one. If this node
+// has missed a message, the notice of another node replaces the message.
+func (n *Peers) previous(x dhcp.Exchange, now time.Time) (p dhcp.Previous, found bool) {
+	t := conversationOf(x)
+	set := n.setOf(t)
+	for i := range set {
+		m := &set[i]
+		if m.client != t.client || m.giaddr != t.giaddr {
+			continue
+		}
+		at, xid, answered := m.heard, m.xid, m.answered
+		if aboutX := m.kind == x.Kind && m.reportedFor(x.XID, now); at == 0 && !aboutX {
+			at, xid, answered = m.reported, m.reportXID, true
+		}
+		age := time.Duration(now.UnixNano() - at)
+		if at == 0 || found && age > p.Age {
+			continue
+		}
+		found = true
+		p = dhcp.Previous{
+			Age: age, SameKind: m.kind == x.Kind, SameXID: xid == x.XID, Answered: answered,
+			Repeat: m.again || m.repeats >= unheardAfter, NextStep: m.nextStep,
+		}
+	}
+	return p, found
+}
+
+// receive makes x the latest message of m.
+func (n *Peers) receive(m *message, x dhcp.Exchange, heard time.Time, path uint64) {
+	p, found := n.previous(x, heard)
+	if isCopy := p.SameKind && p.SameXID && p.Age < turn.Step; !isCopy {
+		m.nextStep = found && !p.SameKind
+		m.again = p.SameKind && p.Age >= turn.RepeatedAfter && (p.SameXID || p.Age <= retryWindow)
+	}
+	switch {
+	case !m.answered || m.xid != x.XID || heard.UnixNano()-m.heard > int64(retryWindow):
+		m.repeats = 0
+	case m.repeats < unheardAfter:
+		m.repeats++
+	}
+	m.xid, m.heard, m.path = x.XID, heard.UnixNano(), path
+	m.answered = m.reportedFor(x.XID, heard)
+}
+
+// Progress is the state of a message that this node has left to another node.
+type Progress uint8
+
+// The states of such a message.
+const (
+	// Pending means that the other node still has time to answer.
+	Pending Progress = iota
+	// Answered means that another node has answered, or is in a storm and keeps the client.
+	Answered
+	// Due means that this node has to serve the message, with all steps.
+	Due
+	// Repeated means that a copy of the message is pending already.
+	Repeated
+)
+
+// StandBy records that x arrived by p and that the node first should answer it. It returns Due and records
+// nothing if the message needs a full decision: if first is not known to receive messages from p, or if the
+// client repeats a message.
+func (n *Peers) StandBy(x dhcp.Exchange, heard time.Time, p dhcp.Path, first storage.NodeID,
+) Progress {
+	t, path := conversationOf(x), n.path(p)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.leaveTo(first)
+	if n.keepsClients(first) && !n.silent(path, first) {
+		return Answered
+	}
+	if misses, known := n.misses.Get(peerPath{path, n.node(first)}); !known || misses > 0 || n.gone[first] {
+		return Due
+	}
+	m := n.message(t)
+	switch since := time.Duration(heard.UnixNano() - m.heard); {
+	case m.heard == 0 || since > retryWindow || m.answered && m.xid != x.XID:
+	case !m.answered && m.xid == x.XID && since >= 0 && since < turn.Step:
+		return Repeated
+	default:
+		return Due
+	}
+	n.receive(m, x, heard, path)
+	if m.answered {
+		return Answered
+	}
+	return Pending
+}
+
+// Progress returns the state of a message for which StandBy has returned Pending. first is the node that
+// should answer by now, or empty if the message needs a full decision. A message that is Due is forgotten,
+// so that the full decision does not take it for a retransmission.
+func (n *Peers) Progress(x dhcp.Exchange, heard time.Time, p dhcp.Path, first storage.NodeID,
+	now time.Time,
+) Progress {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	m, ok := n.find(conversationOf(x))
+	// A notice about a later transaction of the client may have replaced the notice about x.
+	if ok && (m.reportedFor(x.XID, heard) || m.xid != x.XID && m.reported >= heard.UnixNano()) {
+		return Answered
+	}
+	if n.keepsClients(first) && !n.silent(n.path(p), first) {
+		return Answered
+	}
+	age := now.Sub(heard)
+	if first != "" && age >= 0 && age < turn.Step+n.patience(first) && !n.silent(n.path(p), first) {
+		return Pending
+	}
+	if ok && m.heard == heard.UnixNano() {
+		m.heard = 0
+	}
+	return Due
+}
+
+// Silences returns a number that changes whenever a node stops being waited for, on any path.
+func (n *Peers) Silences() uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.silences
+}

@@ -24,7 +24,8 @@ func (f *Facts) repeats(remembers bool) bool {
 	if f.Renews > 0 {
 		// Some clients keep their XID, or keep counting seconds, from one renewal to the next. A renewal is due
 		// after about half of the lease, and its retransmissions come sooner (RFC 2131 §4.4.5).
-		if p := f.Peers.Previous(f.Exchange); p.SameKind && p.Answered && (p.NextStep || p.Age >= duration(f.Renews)/5*2) {
+		p := f.Peers.Previous(f.Exchange)
+		if p.SameKind && p.Answered && (p.NextStep || p.Age >= duration(f.Renews)/5*2) {
 			return false
 		}
 	}

@@ -2,8 +2,8 @@ package checks
 
 import "fmt"
 
-// The files checkup*.go have the rules that a node applies to itself to raise alarms, some of which dhcpctl
-// and the doctor also need. Each rule is a function of the facts that it reads.
+// Next to the checks of a subject are the rules that a node applies to itself to raise alarms, some of which
+// dhcpctl and the doctor also need. Each rule is a function of the facts that it reads.
 
 // Fault is the result of a rule that has found something wrong.
 type Fault struct {
