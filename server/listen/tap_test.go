@@ -67,7 +67,7 @@ func TestTap_NotServed(t *testing.T) {
 			t.Errorf("ended as %q, %q, want %s", word, meaning, want)
 		}
 	}
-	l := &Listener{opt: Options{Tap: messages, Port: 67}, links: &links{}}
+	l := &Listener{opt: Options{Tap: messages, Port: 67, Observer: nopObserver{}}, links: &links{}}
 	l.links.current.Store(&table{})
 	if err := l.Send4(t.Context(), reply(300), dhcp.Dest{Kind: dhcp.DestBroadcast, IfIndex: 99}); err == nil {
 		t.Error("sent by an interface that is not there")
