@@ -16,6 +16,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"port67/internal/atomicfile"
 	"port67/internal/textfile"
 )
 
@@ -111,16 +112,7 @@ func WritePrivate(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("contexts: %w", err)
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), "contexts-*") // 0600
-	if err != nil {
-		return fmt.Errorf("contexts: %w", err)
-	}
-	_, err = temp.Write(text)
-	if err = errors.Join(err, temp.Close()); err == nil {
-		err = os.Rename(temp.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(temp.Name())
+	if err := atomicfile.Write(path, text, atomicfile.Options{Concurrent: true, NoSync: true}); err != nil {
 		return fmt.Errorf("contexts: %w", err)
 	}
 	return nil

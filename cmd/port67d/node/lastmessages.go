@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/atomicfile"
 	"port67/internal/memlimit"
 	"port67/internal/outputhealth"
 	peerv1 "port67/proto/peer/v1"
@@ -63,7 +64,7 @@ func newLastMessages(s Settings, log *slog.Logger) *lastMessages {
 // missing or damaged file does not keep the node from starting.
 func (l *lastMessages) open(c messageCluster) {
 	l.cluster = c
-	_ = os.Remove(l.path + ".new") // It exists only after a crash.
+	_ = os.Remove(l.path + atomicfile.TempSuffix) // It exists only after a crash.
 	if l.store == nil {
 		_ = os.Remove(l.path) // It exists only if the setting has changed.
 		return
@@ -123,21 +124,13 @@ func (l *lastMessages) save() {
 
 // write replaces the file. It does not sync the file, because the syncs of the Raft log would have to wait.
 func (l *lastMessages) write() error {
-	file, err := os.OpenFile(l.path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
+	return atomicfile.Replace(l.path, atomicfile.Options{NoSync: true}, func(file *os.File) error {
+		err := l.store.Save(file)
+		if info, unknown := file.Stat(); unknown == nil {
+			l.size = info.Size()
+		}
 		return err
-	}
-	err = l.store.Save(file)
-	if info, unknown := file.Stat(); unknown == nil {
-		l.size = info.Size()
-	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(file.Name(), l.path)
-	}
-	if err != nil {
-		_ = os.Remove(file.Name()) // Only the first error is reported.
-	}
-	return err
+	})
 }
 
 // lastMessagesPage is the approximate size in bytes of one page of all messages. Pages are small, so that

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"port67/internal/atomicfile"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -88,15 +89,7 @@ func (s *State) Save(dir string, before *State) error {
 		return err
 	}
 	path := filepath.Join(dir, stateFile)
-	f, err := os.Create(path + ".new")
-	if err != nil {
-		return errFolder(err)
-	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errFolder(err)
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
+	if err := atomicfile.Write(path, text, atomicfile.Options{Mode: 0o666}); err != nil {
 		return errFolder(err)
 	}
 	return nil
