@@ -1,4 +1,4 @@
-// Package humanize turns lists and counts into text for people.
+// Package humanize formats lists, counts and durations for people, and truncates text.
 //
 // This package is pure.
 package humanize

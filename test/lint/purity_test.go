@@ -49,6 +49,7 @@ var pureMore = []allowance{
 	{"cluster/policy/leadership", "time", "times that a node has measured; no clock"},
 	{"server/dhcp", "time", "the age of a message; no clock"},
 	{"server/dhcp/turn", "time", "the lengths of waits; no clock"},
+	{"internal/humanize", "time", "a Duration, to be shown; no clock"},
 	{"server/diag/explain", "time", "a Duration, to be shown; no clock"},
 	{"server/dhcp4", "crypto/md5", "the one digest that RFC 6704 knows"},
 }
