@@ -222,7 +222,9 @@ func readToken(flag string, in io.Reader) (token, addr string, err error) {
 		if err != nil {
 			return "", "", fmt.Errorf("token from standard input: %w", err)
 		}
-		flag = textfile.Lenient(b)
+		if flag, err = textfile.Lenient(b); err != nil {
+			return "", "", fmt.Errorf("token from standard input: %w", err)
+		}
 	}
 	words := strings.Fields(flag)
 	if len(words) == 0 {

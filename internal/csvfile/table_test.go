@@ -2,12 +2,13 @@ package csvfile
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"strings"
 	"testing"
 )
 
-func TestSplit(t *testing.T) {
+func TestScanner(t *testing.T) {
 	for name, c := range map[string]struct {
 		text      string
 		separator rune
@@ -24,7 +25,7 @@ func TestSplit(t *testing.T) {
 		"a quote until the end": {"\"a;b\nc;d", ';', "1:\"a|b\n2:c|d"},
 	} {
 		var got []string
-		for _, r := range Split(c.text, c.separator, 0) {
+		for _, r := range split(c.text, c.separator) {
 			got = append(got, string(rune('0'+r.Number))+":"+strings.ReplaceAll(strings.Join(r.Cells, "|"), "\n", " "))
 		}
 		if strings.Join(got, "\n") != c.want {
@@ -33,19 +34,21 @@ func TestSplit(t *testing.T) {
 	}
 }
 
-func TestDecode_Windows1252(t *testing.T) {
-	words, guessed, err := Decode([]byte("name;x\r\nB\xfcro 3;\x80\r\n"))
-	if err != nil || words != "name;x\nBüro 3;€\n" || guessed != "Büro" {
-		t.Errorf("got %q, %q, %v", words, guessed, err)
+func TestDecodeText_Windows1252(t *testing.T) {
+	text, err := DecodeText([]byte("name;x\r\nB\xfcro 3;\x80\r\n"))
+	if words := text.UTF8(text.Raw); err != nil || words != "name;x\nBüro 3;€\n" || text.Guessed != "Büro" {
+		t.Errorf("got %q, %q, %v", words, text.Guessed, err)
 	}
-	if _, guessed, err := Decode([]byte("name;Büro")); err != nil || guessed != "" {
-		t.Errorf("UTF-8: guessed %q, %v", guessed, err)
+	if text, err := DecodeText([]byte("name;Büro")); err != nil || text.Guessed != "" {
+		t.Errorf("UTF-8: guessed %q, %v", text.Guessed, err)
 	}
-	if words, _, err := Decode([]byte("name;Büro\nx;B\xfcro")); err == nil {
-		t.Errorf("damaged UTF-8 was read as %q", words)
+	for _, file := range []string{"name;Büro\nx;B\xfcro", "name;\x81", "name;x\x00\x00"} {
+		if text, err := DecodeText([]byte(file)); err != nil || !text.Garbled {
+			t.Errorf("%q: got %+v, %v, want a garbled text", file, text, err)
+		}
 	}
-	if _, _, err := Decode([]byte("PK\x03\x04\x00\x00\xff")); err == nil {
-		t.Error("octets with NULs were read as text")
+	if _, err := DecodeText([]byte("PK\x03\x04\x00\x00\xff")); err == nil {
+		t.Error("a ZIP archive was read as text")
 	}
 }
 
@@ -76,11 +79,11 @@ func FuzzWrite(f *testing.F) {
 		if err := Write(&file, [][]string{{"first", "second"}, {a, b, "end"}}); err != nil {
 			t.Fatal(err)
 		}
-		words, _, err := Decode(file.Bytes())
-		if err != nil {
-			t.Fatal(err)
+		text, err := DecodeText(file.Bytes())
+		if err != nil || text.Garbled || text.Guessed != "" {
+			t.Fatalf("%q: got %+v, %v", file.String(), text, err)
 		}
-		rows := Split(words, ',', 0)
+		rows := split(text.Raw, ',')
 		if len(rows) != 2 || len(rows[1].Cells) != 3 {
 			t.Fatalf("%q, %q: written as %q, read as %v", a, b, file.String(), rows)
 		}
@@ -94,9 +97,18 @@ func FuzzWrite(f *testing.F) {
 			}
 		}
 		for _, separator := range Separators {
-			if rows := Split(a, separator, 0); slices.ContainsFunc(rows, func(r Row) bool { return r.Number < 1 || len(r.Cells) == 0 }) {
+			if rows := split(a, separator); slices.ContainsFunc(rows, func(r Row) bool { return r.Number < 1 || len(r.Cells) == 0 }) {
 				t.Errorf("%q: %v", a, rows)
 			}
 		}
 	})
+}
+
+// split returns the rows of a text.
+func split(words string, separator rune) (rows []Row) {
+	s := Scanner{Rest: words, Separator: separator, Most: math.MaxInt}
+	for s.Next() {
+		rows = append(rows, Row{Number: s.Number, Cells: slices.Clone(s.Cells)})
+	}
+	return rows
 }

@@ -1,11 +1,11 @@
 // Package csvfile reads and writes text tables as spreadsheets save them, with cells separated by commas,
-// semicolons, tabs or bars. It deals with quoting and code pages, but does not interpret the cells. A Scanner
+// semicolons, tabs or bars. It deals with quoting, but does not interpret the cells. A Scanner
 // holds one row at a time, and converts only the cells that its caller uses, so its memory does not depend on
 // what the file contains.
 //
 //	text.go     bytes → text, and a cell's text in UTF-8
 //	scanner.go  text → rows of cells
-//	read.go     a whole table
+//	read.go     rows, separators and the names of columns
 //	write.go    rows of cells → text
 //
 // This package is a codec.
@@ -16,8 +16,6 @@ import (
 	"errors"
 	"strings"
 	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"port67/internal/textfile"
 )
@@ -31,26 +29,27 @@ type Text struct {
 	Garbled bool // the file has bytes that are text in no encoding
 }
 
-// DecodeText returns the text of a file in UTF-8, UTF-16 or Windows-1252.
+// DecodeText returns the text of a file. A table that is not valid UTF-8 or UTF-16 is in Windows-1252.
 func DecodeText(file []byte) (Text, error) {
 	if kind := workbook(file); kind != "" {
 		return Text{}, errors.New("this is " + kind + ": save the sheet as CSV and import that file, or " +
 			"paste its cells in the console")
 	}
-	t := Text{Raw: textfile.Lenient(file)}
+	raw, err := textfile.Lenient(file)
+	if err != nil {
+		return Text{}, err
+	}
+	t := Text{Raw: raw}
 	if t.Garbled = strings.Contains(t.Raw, "\x00"); t.Garbled || utf8.ValidString(t.Raw) {
 		return t, nil
 	}
-	for i, r := range t.Raw { // Valid multi-byte characters indicate a damaged UTF-8 file.
-		if r >= utf8.RuneSelf && (r != utf8.RuneError || charmap.Windows1252.DecodeByte(t.Raw[i]) == r) {
-			t.Garbled = true
-			return t, nil
-		}
+	if t.Garbled = !textfile.IsWindows1252(t.Raw); t.Garbled {
+		return t, nil
 	}
 	between := func(r rune) bool { return strings.ContainsRune(" \n\t,;|\"", r) }
 	for word := range strings.FieldsFuncSeq(t.Raw, between) {
 		if !utf8.ValidString(word) {
-			t.Guessed = fromWindows(word[:min(len(word), 80)])
+			t.Guessed = textfile.FromWindows1252(word[:min(len(word), 80)])
 			break
 		}
 	}
@@ -60,14 +59,9 @@ func DecodeText(file []byte) (Text, error) {
 // UTF8 converts a part of Raw. Garbled bytes become U+FFFD.
 func (t *Text) UTF8(part string) string {
 	if t.Guessed != "" {
-		return fromWindows(part)
+		return textfile.FromWindows1252(part)
 	}
 	return strings.ToValidUTF8(part, string(utf8.RuneError))
-}
-
-func fromWindows(part string) string {
-	s, _ := charmap.Windows1252.NewDecoder().String(part) // It replaces the bytes that it does not know.
-	return s
 }
 
 // workbook names the kind of a spreadsheet program's own file. It returns "" for other files.

@@ -1,19 +1,22 @@
-// Package textfile reads text files as common programs save them: UTF-8 with or without a byte-order mark
-// (Notepad), UTF-16 (PowerShell), and with any line ends. Use Decode for every file that people write.
+// Package textfile turns the bytes of a file into text. A byte-order mark selects UTF-8 (Notepad) or UTF-16
+// (PowerShell), and a file without a mark is UTF-8. The package guesses no encoding, and accepts any line
+// ends. Use Decode for every file that people write.
 //
 // This package is a codec.
 package textfile
 
 import (
 	"bufio"
-	"encoding/binary"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	xunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Error describes why a file is not valid text. Line and Column start at 1, and Column counts characters.
@@ -31,7 +34,10 @@ func (e *Error) Error() string {
 // an *Error. Encodings such as Latin-1 and Windows-1252 are not guessed, because a wrong guess would put a
 // wrong name into a configuration.
 func Decode(file []byte) (string, error) {
-	s := Lenient(file)
+	s, err := Lenient(file)
+	if err != nil {
+		return "", err
+	}
 	for i, r := range s {
 		if r == utf8.RuneError {
 			if _, size := utf8.DecodeRuneInString(s[i:]); size == 1 {
@@ -51,31 +57,55 @@ const notText = "NUL character: this is not a text file"
 // DecodeAny is like Decode, for the files of programs that read bytes in no particular encoding. Bytes that
 // are not valid UTF-8, such as Latin-1 in a comment, are kept.
 func DecodeAny(file []byte) (string, error) {
-	s := Lenient(file)
+	s, err := Lenient(file)
+	if err != nil {
+		return "", err
+	}
 	if i := strings.IndexByte(s, 0); i >= 0 {
 		return "", errorAt(s, i, notText)
 	}
 	return s, nil
 }
 
-// Lines calls each for every line of the text that Lenient would return, including the line end, and stops at
-// the first error. Only a file in UTF-16 is held in memory as a whole.
-func Lines(r io.Reader, each func(line string) error) error {
-	b := bufio.NewReader(r)
-	head, _ := b.Peek(2) // ReadString reports a lasting error.
-	if order, _ := utf16Order(head); order != nil {
-		file, err := io.ReadAll(b)
-		if err != nil {
-			return err
-		}
-		b.Reset(strings.NewReader(Lenient(file)))
+// Lenient is like Decode, for files in which programs store data from clients. Bytes that are not valid UTF-8
+// and NUL characters are kept, so that the caller can judge them in context. The only error is the *Error for
+// UTF-16 without a byte-order mark.
+func Lenient(file []byte) (string, error) {
+	if err := checkMark(file); err != nil {
+		return "", err
 	}
-	for mark := "\ufeff"; ; mark = "" {
+	// Bytes in memory can always be read. The first pass avoids the copies of a growing buffer.
+	size, _ := io.Copy(io.Discard, decoded(bytes.NewReader(file)))
+	var b strings.Builder
+	b.Grow(int(size))
+	_, _ = io.Copy(&b, decoded(bytes.NewReader(file)))
+	return unixLines(b.String()), nil
+}
+
+// NewReader is like Lenient, for a file that may be too large for memory. It does not change line ends.
+func NewReader(r io.Reader) (io.Reader, error) {
+	b := bufio.NewReader(r)
+	head, _ := b.Peek(2) // The next read reports a lasting error.
+	if err := checkMark(head); err != nil {
+		return nil, err
+	}
+	return decoded(b), nil
+}
+
+// Lines calls each for every line of the text that Lenient would return, including the line end, and stops at
+// the first error.
+func Lines(r io.Reader, each func(line string) error) error {
+	r, err := NewReader(r)
+	if err != nil {
+		return err
+	}
+	b := bufio.NewReader(r)
+	for {
 		part, err := b.ReadString('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
-		for line := range strings.Lines(unixLines(strings.TrimPrefix(part, mark))) {
+		for line := range strings.Lines(unixLines(part)) {
 			if err := each(line); err != nil {
 				return err
 			}
@@ -86,36 +116,37 @@ func Lines(r io.Reader, each func(line string) error) error {
 	}
 }
 
-// Lenient is like Decode, for files in which programs store data from clients. Bytes that are not valid UTF-8
-// are kept, so that the caller can judge them in context.
-func Lenient(file []byte) string {
-	var s string
-	switch order, mark := utf16Order(file); {
-	case order != nil:
-		s = fromUTF16(file[mark:], order)
-	default:
-		s = strings.TrimPrefix(string(file), "\ufeff")
-	}
-	return unixLines(s)
+// decoded returns the text of r in UTF-8. Unless r is in UTF-16, its bytes pass unchanged.
+func decoded(r io.Reader) io.Reader {
+	return transform.NewReader(r, wholeUnits{xunicode.BOMOverride(transform.Nop)})
 }
 
-// Legible returns s as UTF-8 without a byte-order mark, by reading all other bytes as Latin-1. Use it only
-// for text that people read, such as comments, because the encoding is a guess.
-func Legible(s string) string {
-	s = strings.TrimPrefix(s, "\ufeff")
-	if utf8.ValidString(s) {
-		return s
+// wholeUnits keeps the damage of a truncated UTF-16 file visible. The library turns half a character at the
+// end into U+FFFD, which a value could contain unnoticed. wholeUnits writes a byte that is not UTF-8 instead.
+type wholeUnits struct{ transform.Transformer }
+
+// Transform implements transform.Transformer.
+func (w wholeUnits) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	nDst, nSrc, err = w.Transformer.Transform(dst, src, atEOF)
+	replacement := []byte(string(utf8.RuneError))
+	before, replaced := bytes.CutSuffix(dst[:nDst], replacement)
+	if atEOF && err == nil && len(src)%2 == 1 && replaced && !bytes.HasSuffix(src, replacement) {
+		nDst = len(append(before, 0xff))
 	}
-	var b strings.Builder
-	for s != "" {
-		r, size := utf8.DecodeRuneInString(s)
-		if size == 1 {
-			r = rune(s[0])
-		}
-		b.WriteRune(r)
-		s = s[size:]
+	return nDst, nSrc, err
+}
+
+// checkMark refuses a file that begins with an ASCII character in UTF-16, because the readers that tolerate
+// NUL characters would misread the file.
+func checkMark(file []byte) error {
+	if len(file) < 2 || (file[0] == 0) == (file[1] == 0) || file[0]|file[1] >= utf8.RuneSelf {
+		return nil
 	}
-	return b.String()
+	return &Error{
+		Line:   1,
+		Column: 1,
+		Text:   "the file seems to be UTF-16 without a byte-order mark: save the file as UTF-8",
+	}
 }
 
 // unixLines returns s with Unix line ends.
@@ -139,45 +170,6 @@ func Trim(word string) string {
 	return strings.TrimFunc(word, func(r rune) bool {
 		return unicode.IsSpace(r) || r == '\u200b' || r == '\u2060' || r == '\ufeff'
 	})
-}
-
-// utf16Order returns the byte order of a UTF-16 text, or nil if the text is not UTF-16, and the length of its
-// byte-order mark. Without a mark the first character decides, because all supported files begin with an
-// ASCII character.
-func utf16Order(file []byte) (order binary.ByteOrder, mark int) {
-	switch {
-	case len(file) < 2:
-		return nil, 0
-	case file[0] == 0xff && file[1] == 0xfe:
-		return binary.LittleEndian, 2
-	case file[0] == 0xfe && file[1] == 0xff:
-		return binary.BigEndian, 2
-	case file[0] != 0 && file[0] < utf8.RuneSelf && file[1] == 0:
-		return binary.LittleEndian, 0
-	case file[0] == 0 && file[1] != 0 && file[1] < utf8.RuneSelf:
-		return binary.BigEndian, 0
-	}
-	return nil, 0
-}
-
-// fromUTF16 converts the text to UTF-8. Half a character at the end of a truncated file becomes a byte that
-// Decode refuses.
-func fromUTF16(octets []byte, order binary.ByteOrder) string {
-	var b strings.Builder
-	b.Grow(len(octets) / 2 * 3) // A unit gives at most three bytes.
-	for ; len(octets) > 1; octets = octets[2:] {
-		r := rune(order.Uint16(octets))
-		if utf16.IsSurrogate(r) && len(octets) > 3 {
-			if r = utf16.DecodeRune(r, rune(order.Uint16(octets[2:]))); r != utf8.RuneError {
-				octets = octets[2:]
-			}
-		}
-		b.WriteRune(r)
-	}
-	if len(octets) > 0 {
-		b.WriteByte(0xff)
-	}
-	return b.String()
 }
 
 // latin describes a byte as a character in Latin-1, its most likely encoding.

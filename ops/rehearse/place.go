@@ -51,7 +51,8 @@ func ReadSources(report *importer.Report, open func(string) ([]byte, error)) *So
 	s := &Sources{report: report}
 	for _, name := range filesOf(report) {
 		b, _ := open(name)
-		for n, l := range strings.Split(textfile.Lenient(b), "\n") {
+		text, _ := textfile.Lenient(b) // The import has already read the file.
+		for n, l := range strings.Split(text, "\n") {
 			if l = strings.TrimSpace(l); l != "" && l[0] != '#' && !strings.HasPrefix(l, "//") {
 				s.lines = append(s.lines, sourceLine{Place{File: name, Line: n + 1, Text: l}, wordsOf(l)})
 			}

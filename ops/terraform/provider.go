@@ -184,7 +184,11 @@ func read(setting, value string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
-	return []byte(textfile.Lenient(b)), nil
+	text, err := textfile.Lenient(b)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s: %w", setting, value, err)
+	}
+	return []byte(text), nil
 }
 
 // Resources implements provider.Provider.

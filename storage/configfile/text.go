@@ -40,15 +40,15 @@ func Text(name string, file []byte) (string, []Problem) {
 	return s, nil
 }
 
-// DecodeYAML is like textfile.Decode, but reads comments that are not UTF-8 as Latin-1, because no setting
-// depends on a comment. tolerated is the position of the first such byte, or nil.
+// DecodeYAML is like textfile.Decode, but reads comments that are not UTF-8 as Windows-1252, because no
+// setting depends on a comment. tolerated is the position of the first such byte, or nil.
 func DecodeYAML(file []byte) (s string, tolerated *textfile.Error, err error) {
 	s, err = textfile.Decode(file)
 	if !errors.As(err, &tolerated) {
 		return s, nil, err
 	}
-	s = textfile.Lenient(file)
-	if strings.ContainsRune(s, 0) || !invalidOnlyInComments(s) {
+	s, notText := textfile.DecodeAny(file)
+	if notText != nil || !invalidOnlyInComments(s) {
 		return "", nil, err
 	}
 	return textfile.Legible(s), tolerated, nil

@@ -113,11 +113,13 @@ reservations:
 	}
 }
 
-// Latin-1 is accepted in comments, but not in a value that only looks like a comment.
-func TestDecodeYAML_Latin1(t *testing.T) {
+// Windows-1252 is accepted in comments, but not in a value that only looks like a comment.
+func TestDecodeYAML_Windows1252(t *testing.T) {
 	for file, want := range map[string]string{
 		"# K\xf6ln\r\na: b # S\xfcd\xdf\n": "# Köln\na: b # Südß\n",
 		"a: \"b # K\xf6ln\"\n":             "",
+		"a: Köln # \x93x\x94\x85\n":        "a: Köln # “x”…\n",
+		"a\x00:\x00 \x00b\x00":             "",
 		"a: b#K\xf6ln\n":                   "",
 		"a: |\n  # K\xf6ln\n":              "",
 		"# K\xf6ln\na: K\xf6ln\n":          "",
