@@ -19,7 +19,7 @@ const (
 	Reservation
 	Class
 	Option
-	Lease
+	LeaseKind
 	BootFile // a statement that names a boot file; if it is an option, it also counts as an Option
 
 	lastKind = BootFile
@@ -38,7 +38,7 @@ func (k Kind) String() string {
 		return "class"
 	case Option:
 		return "option"
-	case Lease:
+	case LeaseKind:
 		return "lease"
 	case BootFile:
 		return "boot file"

@@ -1,6 +1,7 @@
-// Package importer contains the code that all importers share, mainly the report, which lists the result for
-// every element of the source file. An importer never drops anything silently: if it does not understand an
-// element, or our configuration cannot express it, the report lists the element with its line number.
+// Package importer contains what all importers share: source files, the leases of the old server, and the
+// report, which lists the result for every element of a source file. An importer never drops anything
+// silently: if it does not understand an element, or our configuration cannot express it, the report lists
+// the element with its line number.
 //
 // This package is a codec.
 package importer

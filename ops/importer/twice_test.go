@@ -67,7 +67,7 @@ func TestImport_HostDeclaredTwice_ISC(t *testing.T) {
 		{fmt.Sprintf(port+port, "a", "b"), "", "[circuit-id 70] 0.5; 2 of 2"},
 	} {
 		in, err := isc.ImportFrom(isc.Sources{
-			Files:  []kea.File{{Name: "conf", Text: []byte(head + c.conf)}},
+			Files:  []importer.File{{Name: "conf", Text: []byte(head + c.conf)}},
 			Leases: map[string][]byte{"leases": []byte("authoring-byte-order little-endian;" + c.leases + "\n")},
 		})
 		if err != nil {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"port67/ops/importer"
 	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
 	"port67/storage/configfile"
 )
 
@@ -20,7 +20,7 @@ subnet 10.68.0.0 netmask 255.255.0.0 { }
 `
 
 // dhcpdSite rehearses oldDhcpd with further statements. If edited is not empty, it replaces the import.
-func dhcpdSite(t *testing.T, more, edited string, leases ...kea.Lease) *site {
+func dhcpdSite(t *testing.T, more, edited string, leases ...importer.Lease) *site {
 	t.Helper()
 	conf := []byte(oldDhcpd + more)
 	in, err := isc.Import("dhcpd.conf", conf, nil)
@@ -56,10 +56,10 @@ func TestMove_NextStartAndUnwrittenLeases(t *testing.T) {
 	renews := func(s *site) { s.renew(1, "10.67.1.5") }
 	starts := func(s *site) { s.boot(1, "10.67.1.5"); renews(s) }
 	both := func(s *site) { renews(s); s.server = "10.68.0.2"; s.renew(2, "10.68.0.7") }
-	later := []kea.Lease{leaseOf(7, "10.67.1.7", 600)}
+	later := []importer.Lease{leaseOf(7, "10.67.1.7", 600)}
 	for _, c := range []struct {
 		name, more, edited string
-		leases             []kea.Lease
+		leases             []importer.Lease
 		traffic            func(*site)
 		want               string // the causes, and "unjudged"
 	}{

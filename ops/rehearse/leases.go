@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"port67/ops/importer/kea"
+	"port67/ops/importer"
 	"port67/server/rehearsal"
 	"port67/storage"
 	"port67/storage/config"
@@ -23,7 +23,7 @@ func (m *Move) advance(t time.Time) {
 }
 
 // takeFromFile imports a lease. If it is current, it replaces another client's lease of the address.
-func (m *Move) takeFromFile(l *kea.Lease, current bool) {
+func (m *Move) takeFromFile(l *importer.Lease, current bool) {
 	now := m.stage.Now().Unix()
 	c := storage.TakeLease{
 		Client: storage.Client{Key: l.Key(), RelayInfo: string(l.RelayInfo)}, Addr: l.Addr, Bits: l.Bits,

@@ -26,7 +26,7 @@ import (
 	"time"
 
 	"port67/ops/capture"
-	"port67/ops/importer/kea"
+	"port67/ops/importer"
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/option"
@@ -38,7 +38,7 @@ type Options struct {
 	// Imported if it is nil.
 	Imported, Config *config.Config
 	// Leases are the old server's leases, from any time before, during or after the capture.
-	Leases []kea.Lease
+	Leases []importer.Lease
 	// Now is the time of a rehearsal without a capture and without leases, and the latest time with leases.
 	Now time.Time
 	// Servers are the addresses of the old servers. For a protocol without such an address, the old servers are
@@ -99,7 +99,7 @@ type Move struct {
 	servers map[string]*knownServer
 	links   map[segment]netip.Addr // an address on the link of a segment; invalid if there are several links
 
-	pending []kea.Lease // the leases that began after the Stage's time, the earliest first
+	pending []importer.Lease // the leases that began after the Stage's time, the earliest first
 	leased  map[netip.Addr]bool
 	granted map[netip.Addr]bool // by the old server, in the capture
 	clients map[clientKey]*client
@@ -116,7 +116,7 @@ func New(o Options) (*Move, error) {
 	}
 	edited := o.Config != nil
 	o.Config = rehearsal.Committing(cmp.Or(o.Config, o.Imported))
-	slices.SortStableFunc(o.Leases, func(a, b kea.Lease) int { return cmp.Compare(a.Heard(), b.Heard()) })
+	slices.SortStableFunc(o.Leases, func(a, b importer.Lease) int { return cmp.Compare(a.Heard(), b.Heard()) })
 	m := &Move{
 		Options: o, imported: imported, definitions: o.Config.Definitions(), pending: o.Leases,
 		window: window{open: make(map[exchangeKey]*exchange)}, servers: make(map[string]*knownServer),

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"port67/ops/capture"
-	"port67/ops/importer/kea"
+	"port67/ops/importer"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/test/bulk"
@@ -54,7 +54,7 @@ type site struct {
 }
 
 // newSite rehearses siteYAML with replacements, given as pairs of old and new text.
-func newSite(t testing.TB, leases []kea.Lease, edits ...string) *site {
+func newSite(t testing.TB, leases []importer.Lease, edits ...string) *site {
 	t.Helper()
 	imported, problems := configfile.Decode("old", []byte(siteYAML))
 	edited, more := configfile.Decode("new", []byte(strings.NewReplacer(edits...).Replace(siteYAML)))
@@ -75,8 +75,8 @@ func opt(code byte, data string) []byte { return append([]byte{code, byte(len(da
 
 func addrOpt(code byte, a string) []byte { return opt(code, string(addr(a).AsSlice())) }
 
-func leaseOf(n int, a string, heard int64) kea.Lease {
-	return kea.Lease{Addr: addr(a), CHAddr: hardware(n), Lifetime: 3600, Expire: began + heard + 3600}
+func leaseOf(n int, a string, heard int64) importer.Lease {
+	return importer.Lease{Addr: addr(a), CHAddr: hardware(n), Lifetime: 3600, Expire: began + heard + 3600}
 }
 
 // send adds a message of client n, or a reply to it. a is its ciaddr or yiaddr.
@@ -154,7 +154,7 @@ func (s *site) want(headline string, groups ...string) *Result {
 }
 
 func TestMove_TheTimeOfTheLeaseFileDoesNotMatter(t *testing.T) {
-	for name, leases := range map[string][]kea.Lease{
+	for name, leases := range map[string][]importer.Lease{
 		"none":   nil,
 		"before": {leaseOf(7, "10.67.1.1", -3000), leaseOf(2, "10.67.1.4", -3000)},
 		"during": {leaseOf(1, "10.67.1.1", 0), leaseOf(2, "10.67.1.2", 0)},
@@ -290,7 +290,7 @@ func TestMove_RenewalsInAFullPool(t *testing.T) {
 }
 
 func TestMove_Identities(t *testing.T) {
-	s := newSite(t, []kea.Lease{leaseOf(2, "10.67.1.2", -5)})
+	s := newSite(t, []importer.Lease{leaseOf(2, "10.67.1.2", -5)})
 	for range 2 { // Firmware and system share an address.
 		s.sent = opt(60, "PXEClient")
 		s.boot(1, "10.67.1.1")
@@ -307,7 +307,7 @@ func TestMove_Identities(t *testing.T) {
 }
 
 func TestMove_WithoutCapture(t *testing.T) {
-	s := newSite(t, []kea.Lease{
+	s := newSite(t, []importer.Lease{
 		leaseOf(1, "10.67.1.1", -5), leaseOf(2, "10.67.2.1", -5), leaseOf(3, "10.67.1.3", -9000),
 	}, "10.67.0.99", "10.67.0.98")
 	r := s.want("3 clients: 1 keeps its address, 1 gets another address, 1 could not be checked.",

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 )
 
 // unheard adds the messages of a client that starts, without the answers.
@@ -21,14 +20,14 @@ func (s *site) unheard(n int, a string) {
 
 func TestMove_ClientsWithoutAnswersAreNotChecked(t *testing.T) {
 	for name, c := range map[string]struct {
-		leases []kea.Lease
+		leases []importer.Lease
 		play   func(*site)
 		want   string
 	}{
 		"no answer at all": {nil, func(s *site) { s.unheard(2, "10.67.1.2") }, "1 could not be checked"},
 		"a renewal":        {nil, func(s *site) { s.send(request, 2, "10.67.1.2") }, "1 could not be checked"},
 		"known from the lease file": {
-			[]kea.Lease{leaseOf(2, "10.67.1.2", -5)}, func(s *site) { s.unheard(2, "10.67.1.2") },
+			[]importer.Lease{leaseOf(2, "10.67.1.2", -5)}, func(s *site) { s.unheard(2, "10.67.1.2") },
 			"1 could not be checked",
 		},
 		"only the system is answered": {nil, func(s *site) {

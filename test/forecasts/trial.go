@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"port67/ops/capture"
+	"port67/ops/importer"
 	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
 	"port67/ops/rehearse"
 	"port67/server/dhcp"
 	"port67/server/dhcp/classify"
@@ -288,7 +288,7 @@ func (sc *Score) Move(seed uint64, start func(conf, names string) Old) error {
 
 // optionsOf imports the files of ISC dhcpd.
 func optionsOf(conf string, file []byte, now time.Time) (rehearse.Options, error) {
-	var leases kea.Leases
+	var leases importer.Leases
 	in, err := isc.Import("dhcpd.conf", []byte(conf), nil, classify.Accept)
 	if err = errors.Join(err, isc.ReadLeases("dhcpd.leases", file, &leases)); err != nil {
 		return rehearse.Options{}, err
@@ -312,7 +312,7 @@ func forecastMove(o rehearse.Options, captured []capture.Datagram) (*rehearse.Re
 
 // take imports a lease file of ISC dhcpd. Leases outside of all subnets are refused.
 func (n *node) take(file []byte) error {
-	var leases kea.Leases
+	var leases importer.Leases
 	err := isc.ReadLeases("dhcpd.leases", file, &leases)
 	for _, l := range leases.All() {
 		n.Apply(storage.TakeLease{

@@ -11,11 +11,11 @@ import (
 )
 
 // Import reads a dnsmasq.conf and the files that it refers to, and returns our configuration. Unknown lines
-// are not an error; the report lists them. It returns a *kea.SyntaxError if the input is not a dnsmasq
+// are not an error; the report lists them. It returns an *importer.SyntaxError if the input is not a dnsmasq
 // configuration. checks are as in kea.Import.
 func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Imported, error) {
 	if openWrt.Match(src) {
-		return nil, &kea.SyntaxError{File: name, Text: "this is OpenWrt's /etc/config/dhcp: import the file " +
+		return nil, &importer.SyntaxError{File: name, Text: "this is OpenWrt's /etc/config/dhcp: import the file " +
 			"that OpenWrt generates from it, /var/etc/dnsmasq.conf.*"}
 	}
 	t := &translator{
@@ -37,7 +37,8 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 		t.line(&t.lines[i])
 	}
 	if len(t.subnets) == 0 && !slices.ContainsFunc(t.lines, func(l line) bool { return isOption(l.key) }) {
-		return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1, Text: "the file contains no dnsmasq settings"}
+		return nil, &importer.SyntaxError{File: name, Line: 1, Column: 1,
+			Text: "the file contains no dnsmasq settings"}
 	}
 	t.prepare()
 	t.dhcpv4()

@@ -11,7 +11,6 @@ import (
 
 	"port67/internal/textfile"
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 )
 
 // oldest is the smallest value that is read as an end time, in seconds since 1970. Smaller values are lease
@@ -19,11 +18,15 @@ import (
 const oldest = 1e9
 
 // ReadLeases adds the leases of dnsmasq to those read earlier. now is in seconds since 1970. If the file has
-// lease times instead of end times, the leases are assumed to start at now. It returns a *kea.SyntaxError if
-// the input is not a lease file.
-func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
-	found, read, clockless := false, leaseOf, kea.Lease{}
-	for i, l := range strings.Split(textfile.Lenient(src), "\n") {
+// lease times instead of end times, the leases are assumed to start at now. It returns an
+// *importer.SyntaxError if the input is not a lease file.
+func ReadLeases(name string, src []byte, now int64, to *importer.Leases) error {
+	decoded, err := textfile.Lenient(src)
+	if err != nil {
+		return importer.NotText(name, err)
+	}
+	found, read, clockless := false, leaseOf, importer.Lease{}
+	for i, l := range strings.Split(decoded, "\n") {
 		f := strings.Fields(l)
 		if len(f) == 0 {
 			continue
@@ -35,15 +38,15 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 		end, err := strconv.ParseInt(f[0], 10, 64)
 		if err != nil || end < 0 || len(f) < 4 {
 			if !found {
-				return &kea.SyntaxError{File: name, Line: i + 1, Column: 1, Text: "this is not a dnsmasq lease, " +
+				return &importer.SyntaxError{File: name, Line: i + 1, Column: 1, Text: "this is not a dnsmasq lease, " +
 					"such as 1800000000 02:67:00:00:00:01 10.67.1.1 name *: pass the dhcp-leasefile, usually " +
 					"/var/lib/misc/dnsmasq.leases"}
 			}
-			to.Leave(kea.Lease{File: name, Line: i + 1}, errors.New("the line is truncated"))
+			to.Leave(importer.Lease{File: name, Line: i + 1}, errors.New("the line is truncated"))
 			continue
 		}
 		found = true
-		lease := kea.Lease{File: name, Line: i + 1}
+		lease := importer.Lease{File: name, Line: i + 1}
 		if err := read(&lease, f); err != nil {
 			to.Leave(lease, err)
 			continue
@@ -64,7 +67,7 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 }
 
 // leaseOf reads the address and the client from: end, hardware address, address, name, identifier.
-func leaseOf(l *kea.Lease, f []string) error {
+func leaseOf(l *importer.Lease, f []string) error {
 	a, err := netip.ParseAddr(f[2])
 	if err != nil || !a.Is4() {
 		return fmt.Errorf("%.40q is not an IPv4 address", f[2])
@@ -90,7 +93,7 @@ func leaseOf(l *kea.Lease, f []string) error {
 }
 
 // lease6Of reads the address and the client from: end, IAID, address, name, DUID.
-func lease6Of(l *kea.Lease, f []string) error {
+func lease6Of(l *importer.Lease, f []string) error {
 	a, ok := address6(f[2])
 	if !ok {
 		return fmt.Errorf("%.40q is not an IPv6 address", f[2])
@@ -111,7 +114,7 @@ func lease6Of(l *kea.Lease, f []string) error {
 }
 
 // nameAndEnd sets the host name and the times of a lease.
-func nameAndEnd(l *kea.Lease, name string, end, now int64) {
+func nameAndEnd(l *importer.Lease, name string, end, now int64) {
 	if name != "*" {
 		l.Hostname, _ = importer.Hostname(name)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"port67/ops/importer"
 	"port67/ops/importer/dnsmasq"
-	"port67/ops/importer/kea"
 )
 
 // ten is 2026-03-26 10:00 UTC.
@@ -28,7 +27,7 @@ duid 00:01:00:01:2a:00:00:00:02:67:00:00:00:01
 1774522800 -2 2001:db8::2 laptop 00:03:00:01:02:67:00:00:00:01
 1774522800 T3 2001:db8::3 * 00:03:00:01:02:67:00:00:00:01
 `
-	in := new(kea.Leases)
+	in := new(importer.Leases)
 	if err := dnsmasq.ReadLeases("f", []byte(file), ten, in); err != nil {
 		t.Fatal(err)
 	}

@@ -10,12 +10,11 @@ import (
 
 	"port67/internal/textfile"
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 )
 
 // Sources provides the files that the main file refers to, and information about the dnsmasq host.
 type Sources struct {
-	Open kea.Open
+	Open importer.Open
 	// List returns the names of the files in a folder.
 	List func(dir string) ([]string, error)
 	// Addrs holds the addresses of the dnsmasq host, with their prefix lengths. It is empty if the import runs
@@ -75,12 +74,15 @@ func (t *translator) read(name string, src []byte, key string, depth int) error 
 		}
 		t.seen[clean] = true
 	}
-	decoded := textfile.Lenient(src)
+	decoded, err := textfile.Lenient(src)
+	if err != nil {
+		return importer.NotText(name, err)
+	}
 	for i, l := range strings.Split(decoded, "\n") {
 		at := importer.Place{File: name, Line: i + 1, Column: 1}
 		value, ok := scan(l)
 		if !ok {
-			return &kea.SyntaxError{File: name, Line: i + 1, Column: len(l) + 1,
+			return &importer.SyntaxError{File: name, Line: i + 1, Column: len(l) + 1,
 				Text: `unterminated string: close the quotes`}
 		}
 		if value == "" {
@@ -177,7 +179,7 @@ func scan(l string) (string, bool) {
 // include stores a line, or reads the files that the line refers to.
 func (t *translator) include(l *line, depth int) error {
 	if depth > depthMax {
-		return &kea.SyntaxError{File: l.File, Line: l.Line, Column: 1,
+		return &importer.SyntaxError{File: l.File, Line: l.Line, Column: 1,
 			Text: "includes are nested too deeply: does a file include itself?"}
 	}
 	value := bare(l.value)

@@ -24,27 +24,27 @@ import (
 // Sources holds the inputs of an import.
 type Sources struct {
 	// Files holds dhcpd's configuration for DHCPv4, for DHCPv6 (-6), or both, which are merged into one.
-	Files []kea.File
-	Open  kea.Open // reads included files
+	Files []importer.File
+	Open  importer.Open // reads included files
 	// Lookup resolves a name that the file uses instead of an address. If it is nil, names are not resolved.
 	Lookup func(name string) ([]netip.Addr, error)
 	// Leases holds lease files by name. dhcpd stores the hosts that were created at run time in them.
 	Leases map[string][]byte
 	// ServerDUIDs holds lease files that contain dhcpd's DHCPv6 DUID. Leases is also searched for the DUID.
-	ServerDUIDs []kea.File
+	ServerDUIDs []importer.File
 	// StableNames names generated classes after their tests instead of their lines, so that the names stay when
 	// lines move.
 	StableNames bool
 }
 
 // Import is ImportFrom for a single configuration file.
-func Import(name string, src []byte, open kea.Open, checks ...kea.Check) (*kea.Imported, error) {
-	return ImportFrom(Sources{Files: []kea.File{{Name: name, Text: src}}, Open: open}, checks...)
+func Import(name string, src []byte, open importer.Open, checks ...kea.Check) (*kea.Imported, error) {
+	return ImportFrom(Sources{Files: []importer.File{{Name: name, Text: src}}, Open: open}, checks...)
 }
 
 // ImportFrom reads a dhcpd configuration and returns ours. Unknown statements are not an error; the report
-// lists them. It returns a *kea.SyntaxError if the input is not a dhcpd configuration at all. checks are as
-// in kea.Import.
+// lists them. It returns an *importer.SyntaxError if the input is not a dhcpd configuration at all. checks
+// are as in kea.Import.
 func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
 	var said kea.ForeignConfig
 	var report importer.Report
@@ -59,7 +59,7 @@ func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
 			to, version = &said.DHCPv6, "DHCPv6"
 		}
 		if *to != nil {
-			return nil, &kea.SyntaxError{File: f.Name, Line: 1, Column: 1,
+			return nil, &importer.SyntaxError{File: f.Name, Line: 1, Column: 1,
 				Text: "this file is for " + version + ", and so is " +
 					(*to).File + ": pass only one file per protocol"}
 		}
@@ -78,7 +78,7 @@ func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
 }
 
 // translate converts one file to Kea's format, and also returns its statements.
-func translate(f kea.File, from Sources) (*translator, []*statement, error) {
+func translate(f importer.File, from Sources) (*translator, []*statement, error) {
 	whole := importer.Place{File: f.Name, Line: 1, Column: 1, Element: "the file"}
 	t := &translator{
 		out: &importer.Value{Place: whole, Form: importer.Object}, lookup: from.Lookup, options: newOptions(),

@@ -17,7 +17,6 @@ import (
 
 	"port67/ops/importer"
 	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
 	"port67/storage/configfile"
 )
@@ -36,7 +35,7 @@ func TestImport(t *testing.T) {
 		for _, f := range a.Files {
 			switch f.Name {
 			case "dhcpd.conf", "dhcpd6.conf":
-				sources.Files = append(sources.Files, kea.File{Name: f.Name, Text: f.Data})
+				sources.Files = append(sources.Files, importer.File{Name: f.Name, Text: f.Data})
 			case "dhcpd.leases", "dhcpd6.leases":
 				sources.Leases[f.Name] = f.Data
 			}
@@ -165,7 +164,7 @@ func TestImportFrom_Lookup(t *testing.T) {
 		return nil, errors.New("no such host")
 	}
 	out, err := isc.ImportFrom(isc.Sources{
-		Files: []kea.File{{Name: "dhcpd.conf", Text: []byte(src)}}, Lookup: lookup,
+		Files: []importer.File{{Name: "dhcpd.conf", Text: []byte(src)}}, Lookup: lookup,
 	}, classify.Accept)
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,6 @@ import (
 
 	"port67/internal/textfile"
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 )
 
 // abandonTime is dhcpd's default time, in seconds, for which an abandoned address is out of service.
@@ -36,19 +35,19 @@ func startsRecord(line string) bool {
 // ReadLeases adds the leases of a dhcpd lease file to those read earlier. The last record for an address
 // wins. Call Another between the two files of a failover pair.
 //
-// It returns a *kea.SyntaxError if the input is not a lease file. A file that is truncated or contains zero
-// bytes, for example after a power failure, is read as far as possible.
-func ReadLeases(name string, src []byte, to *kea.Leases) error {
+// It returns an *importer.SyntaxError if the input is not a lease file. A file that is truncated or contains
+// zero bytes, for example after a power failure, is read as far as possible.
+func ReadLeases(name string, src []byte, to *importer.Leases) error {
 	return ReadLeasesFrom(name, bytes.NewReader(src), to)
 }
 
 // ReadLeasesFrom is like ReadLeases, but holds only one record of the file in memory at a time.
-func ReadLeasesFrom(name string, from io.Reader, to *kea.Leases) error {
+func ReadLeasesFrom(name string, from io.Reader, to *importer.Leases) error {
 	six := leases6{to: to, order: binary.LittleEndian, of: make(map[string][]netip.Prefix)}
 	return eachRecord(name, from, func(r record) {
 		switch {
 		case r.err != nil:
-			l := kea.Lease{File: name, Line: r.line}
+			l := importer.Lease{File: name, Line: r.line}
 			l.Addr, _ = netip.ParseAddr(strings.TrimSuffix(r.name, "{"))
 			to.Leave(l, r.err)
 		case r.key() == "lease":
@@ -60,7 +59,7 @@ func ReadLeasesFrom(name string, from io.Reader, to *kea.Leases) error {
 }
 
 // addLease adds a DHCPv4 lease, which replaces any earlier record for its address.
-func addLease(s *statement, to *kea.Leases) {
+func addLease(s *statement, to *importer.Leases) {
 	l, err := leaseOf(s)
 	switch {
 	case err != nil:
@@ -119,15 +118,15 @@ func eachRecord(name string, from io.Reader, each func(record)) error {
 		part = append(part, strings.ReplaceAll(line, "\x00", " ")...)
 		return err
 	})
-	if err == nil {
-		err = finish()
+	if err != nil {
+		return importer.NotText(name, err)
 	}
-	if err != nil || inRecord {
+	if err := finish(); err != nil || inRecord {
 		return err
 	}
 	p := parserOf(name, string(part))
 	p.space()
-	return &kea.SyntaxError{File: name, Line: p.Line, Column: p.Column,
+	return &importer.SyntaxError{File: name, Line: p.Line, Column: p.Column,
 		Text: "the file contains no leases: dhcpd stores them in /var/lib/dhcp/dhcpd.leases"}
 }
 
@@ -149,14 +148,14 @@ func noLeases(p *parser) error {
 	p.space()
 	at := p.Place
 	s := p.statement("")
-	return &kea.SyntaxError{File: at.File, Line: at.Line, Column: at.Column,
+	return &importer.SyntaxError{File: at.File, Line: at.Line, Column: at.Column,
 		Text: fmt.Sprintf("%.40q is not a dhcpd lease: the leases are in /var/lib/dhcp/dhcpd.leases, and for "+
 			"DHCPv6 in dhcpd6.leases", s.heading())}
 }
 
 // leaseOf reads one lease.
-func leaseOf(s *statement) (l kea.Lease, err error) {
-	l = kea.Lease{File: s.File, Line: s.Line}
+func leaseOf(s *statement) (l importer.Lease, err error) {
+	l = importer.Lease{File: s.File, Line: s.Line}
 	if l.Addr, err = netip.ParseAddr(s.word(1).text); err != nil || !l.Addr.Is4() {
 		return l, fmt.Errorf("%.40q is not an IPv4 address", s.word(1).text)
 	}
@@ -199,7 +198,7 @@ func leaseOf(s *statement) (l kea.Lease, err error) {
 }
 
 // readClientField reads the client information from a statement of a lease.
-func readClientField(l *kea.Lease, k *statement, value word) (err error) {
+func readClientField(l *importer.Lease, k *statement, value word) (err error) {
 	switch k.key() {
 	case "hardware":
 		if k.word(1).is("ethernet") {

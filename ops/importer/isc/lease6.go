@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"port67/ops/importer/kea"
+	"port67/ops/importer"
 	"port67/storage/lease"
 )
 
@@ -27,7 +27,7 @@ func isLeases6(all []record) bool {
 // leases6 adds the leases of a dhcpd -6 lease file. The file has records for each identity association (IA).
 // The last record wins, so the client loses any address that only earlier records list.
 type leases6 struct {
-	to    *kea.Leases
+	to    *importer.Leases
 	order binary.ByteOrder
 	of    map[string][]netip.Prefix // the addresses (with length 0) or prefixes of each IA
 }
@@ -38,7 +38,7 @@ func (s *leases6) add(r *statement) {
 	case r.key() == "authoring-byte-order" && r.word(1).is("big-endian"):
 		s.order = binary.BigEndian
 	case r.key() == "ia-ta":
-		s.to.Leave(kea.Lease{File: r.File, Line: r.Line}, errTemporary)
+		s.to.Leave(importer.Lease{File: r.File, Line: r.Line}, errTemporary)
 	}
 	if r.key() != "ia-na" && r.key() != "ia-pd" {
 		return
@@ -67,8 +67,8 @@ const duidMax = 130
 
 // clientOf returns a lease that has only the client's identity. dhcpd writes the IAID in the byte order of
 // its host, followed by the DUID.
-func clientOf(s *statement, order binary.ByteOrder) (kea.Lease, error) {
-	l := kea.Lease{File: s.File, Line: s.Line}
+func clientOf(s *statement, order binary.ByteOrder) (importer.Lease, error) {
+	l := importer.Lease{File: s.File, Line: s.Line}
 	octets, err := octetsIn(s.word(1))
 	if err != nil {
 		return l, err
@@ -81,8 +81,8 @@ func clientOf(s *statement, order binary.ByteOrder) (kea.Lease, error) {
 }
 
 // leasesOf returns the leases of an IA.
-func leasesOf(s *statement, client kea.Lease, to *kea.Leases) []kea.Lease {
-	var out []kea.Lease
+func leasesOf(s *statement, client importer.Lease, to *importer.Leases) []importer.Lease {
+	var out []importer.Lease
 	heard := int64(0)
 	for _, k := range s.block {
 		if k.key() == "cltt" {
@@ -105,7 +105,7 @@ func leasesOf(s *statement, client kea.Lease, to *kea.Leases) []kea.Lease {
 }
 
 // lease6 reads an address or a prefix of an IA. heard is when the client was last served, or 0 if unknown.
-func lease6(k *statement, l *kea.Lease, heard int64) error {
+func lease6(k *statement, l *importer.Lease, heard int64) error {
 	p, err := wholePrefix(slashed(k.words[1:]))
 	if err != nil || !p.Addr().Is6() {
 		return fmt.Errorf("%.60q is not an IPv6 address or prefix", slashed(k.words[1:]))
@@ -162,10 +162,10 @@ func (t *translator) duidIn(all []record) bool {
 }
 
 // keptDUID reads only the DUID from a lease file.
-func (t *translator) keptDUID(f kea.File) error {
+func (t *translator) keptDUID(f importer.File) error {
 	all, err := readRecords(f.Name, f.Text)
 	if err == nil && !t.duidIn(all) {
-		err = &kea.SyntaxError{File: f.Name, Line: 1, Column: 1,
+		err = &importer.SyntaxError{File: f.Name, Line: 1, Column: 1,
 			Text: "the file contains no server-duid: dhcpd -6 stores it in /var/lib/dhcp/dhcpd6.leases"}
 	}
 	return err

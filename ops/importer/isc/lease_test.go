@@ -12,7 +12,6 @@ import (
 
 	"port67/ops/importer"
 	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -53,7 +52,7 @@ lease 192.0.2.5 { starts 4 yesterday; }
 `
 
 func TestReadLeases(t *testing.T) {
-	in := new(kea.Leases)
+	in := new(importer.Leases)
 	if err := isc.ReadLeases("dhcpd.leases", []byte(leases), in); err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +88,7 @@ func TestReadLeases_NoLeases(t *testing.T) {
 		"authoritative;": `f:1:1: "authoritative" is not a dhcpd lease: the leases are in /var/lib/dhcp/dhcpd.leases, ` +
 			"and for DHCPv6 in dhcpd6.leases",
 	} {
-		if err := isc.ReadLeases("f", []byte(src), new(kea.Leases)); err == nil || err.Error() != want {
+		if err := isc.ReadLeases("f", []byte(src), new(importer.Leases)); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", src, err, want)
 		}
 	}
@@ -98,7 +97,7 @@ func TestReadLeases_NoLeases(t *testing.T) {
 // of reads the files in order and returns their leases.
 func of(t *testing.T, files ...string) map[string]string {
 	t.Helper()
-	in := new(kea.Leases)
+	in := new(importer.Leases)
 	for i, src := range files {
 		if i > 0 {
 			in.Another(time.Date(2026, 12, 21, 3, 0, 0, 0, time.UTC).Unix())
@@ -147,7 +146,7 @@ lease 10.67.1.3 { starts 1 2026/12/21 01:00:00; ends 1 2026/12/21 02:30:00;
 // TestReadLeases_Forms checks that unusual client data and damage from a power failure do not prevent the
 // import of other leases.
 func TestReadLeases_Forms(t *testing.T) {
-	in := new(kea.Leases)
+	in := new(importer.Leases)
 	const src = "# written by dhcpd\r\n" +
 		"lease 10.67.1.1 {\r\n  starts epoch 1774519200; # Thu Mar 26 10:00:00 2026\r\n  ends epoch 1774522800; # …\r\n" +
 		"  binding state active;\r\n  uid 1:2:67:0:0:0:1;\r\n  client-hostname \"B\374ro\";\r\n}\r\n" +
@@ -210,7 +209,7 @@ lease 10.67.1.100 { starts 4 2026/03/26 10:00:00; ends never;
 `
 	open := func(string) ([]byte, error) { return nil, os.ErrNotExist }
 	out, err := isc.ImportFrom(isc.Sources{
-		Files: []kea.File{{Name: "dhcpd.conf", Text: []byte(conf)}},
+		Files: []importer.File{{Name: "dhcpd.conf", Text: []byte(conf)}},
 		Open:  open, Leases: map[string][]byte{"dhcpd.leases": []byte(leases)},
 	}, classify.Check)
 	if err != nil {
@@ -274,7 +273,7 @@ ia-na "\011" { cltt 4 2026/03/26 10:00:00; }
 `
 
 func TestReadLeases6(t *testing.T) {
-	in := new(kea.Leases)
+	in := new(importer.Leases)
 	if err := isc.ReadLeases("dhcpd6.leases", []byte(leases6), in); err != nil {
 		t.Fatal(err)
 	}
@@ -306,7 +305,7 @@ func TestReadLeases6(t *testing.T) {
 // lease file, even if the file has no leases yet.
 func TestImportFrom_HostsOfEachProtocol(t *testing.T) {
 	out, err := isc.ImportFrom(isc.Sources{
-		Files: []kea.File{
+		Files: []importer.File{
 			{Name: "dhcpd.conf", Text: []byte("subnet 10.67.1.0 netmask 255.255.255.0 { }")},
 			{Name: "dhcpd6.conf", Text: []byte("subnet6 2001:db8:67::/64 { }")},
 		},
@@ -330,7 +329,7 @@ func FuzzReadLeases(f *testing.F) {
 	f.Add(leases)
 	f.Add(leases6)
 	f.Fuzz(func(t *testing.T, src string) {
-		in := new(kea.Leases)
+		in := new(importer.Leases)
 		if isc.ReadLeases("f", []byte(src), in) != nil {
 			return
 		}
@@ -351,7 +350,7 @@ func (f readFunc) Read(b []byte) (int, error) { return f(b) }
 func TestReadLeasesFrom_Streams(t *testing.T) {
 	const record = "lease 192.0.2.1 {\n  ends never;\n  binding state active;\n  hardware ethernet 02:67:00:00:00:01;\n}\n"
 	const records = 10_000
-	to, file, behind := new(kea.Leases), strings.NewReader(strings.Repeat(record, records)), 0
+	to, file, behind := new(importer.Leases), strings.NewReader(strings.Repeat(record, records)), 0
 	converted := func() int { return (to.Get(netip.MustParseAddr("192.0.2.1"), 0).Line + 4) / 5 }
 	err := isc.ReadLeasesFrom("f", readFunc(func(b []byte) (int, error) {
 		behind = max(behind, records-file.Len()/len(record)-converted())
@@ -364,7 +363,7 @@ func TestReadLeasesFrom_Streams(t *testing.T) {
 
 // A lease that is longer than a lifetime can express keeps its start, and never ends.
 func TestReadLeases_Centuries(t *testing.T) {
-	var all kea.Leases
+	var all importer.Leases
 	err := isc.ReadLeases("dhcpd.leases", []byte("lease 10.67.0.1 { starts 4 2026/01/01 00:00:00; "+
 		"ends 1 2300/01/01 00:00:00; binding state active; hardware ethernet 02:67:00:00:00:01; }"), &all)
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"port67/internal/textfile"
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 )
 
 // Limits for a configuration, so that a typing mistake cannot exhaust the memory or the stack.
@@ -60,7 +59,7 @@ type parser struct {
 	importer.Place
 	text   string
 	at     int
-	open   kea.Open
+	open   importer.Open
 	octets *int // total size of all files read so far
 	depth  int
 	root   string // the name of the main configuration file
@@ -71,7 +70,7 @@ type parser struct {
 }
 
 // parse reads a configuration and the files that it includes.
-func (t *translator) parse(name string, src []byte, open kea.Open) ([]*statement, error) {
+func (t *translator) parse(name string, src []byte, open importer.Open) ([]*statement, error) {
 	p := newParser(name, src, open)
 	p.root, p.say = name, t.Say
 	p.grammar = &grammar{report: &t.Report, forms: standardForms()}
@@ -80,7 +79,7 @@ func (t *translator) parse(name string, src []byte, open kea.Open) ([]*statement
 }
 
 // newParser returns a parser for a file in any of the common text encodings.
-func newParser(name string, src []byte, open kea.Open) *parser {
+func newParser(name string, src []byte, open importer.Open) *parser {
 	content, err := textfile.DecodeAny(src)
 	p := parserOf(name, content)
 	p.open = open
@@ -100,7 +99,7 @@ func parserOf(name, content string) *parser {
 
 func (p *parser) fail(at importer.Place, format string, args ...any) {
 	if p.err == nil {
-		p.err = &kea.SyntaxError{
+		p.err = &importer.SyntaxError{
 			File: at.File, Line: at.Line, Column: at.Column, Text: fmt.Sprintf(format, args...),
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"port67/ops/importer"
 	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
 	"port67/storage/configfile"
 )
@@ -45,7 +44,7 @@ func TestImport_NoFalseRefusal(t *testing.T) {
 		`if known { prefix = 1; }`,
 	} {
 		out, err := isc.ImportFrom(isc.Sources{
-			Files:  []kea.File{{Name: "dhcpd.conf", Text: []byte(src)}},
+			Files:  []importer.File{{Name: "dhcpd.conf", Text: []byte(src)}},
 			Leases: map[string][]byte{"dhcpd.leases": []byte(`subclass "gone" 1:2 { dynamic; }`)},
 		})
 		if err != nil {

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"port67/ops/importer"
 )
 
 // drafted translates a configuration and returns the draft before pruning.
 func drafted(t *testing.T, src string) *draft {
 	t.Helper()
-	tr, err := translate(Sources{Files: []File{{"kea.conf", []byte(src)}}, Open: func(string) ([]byte, error) {
+	tr, err := translate(Sources{Files: []importer.File{{Name: "kea.conf", Text: []byte(src)}}, Open: func(string) ([]byte, error) {
 		return nil, errors.New("none")
 	}})
 	if err != nil {

@@ -4,8 +4,8 @@
 // Read this file first. parse.go builds a tree in which every value has its source position. translate.go and
 // the related files turn the tree into a draft of our configuration. links.go determines which subnets share
 // a link, report.go reports the result for every keyword, and prune.go removes from the draft whatever our
-// configuration cannot express. Package expression translates the tests of classes. leases.go holds leases,
-// and memfile.go reads and writes the lease file.
+// configuration cannot express. Package expression translates the tests of classes. memfile.go reads and
+// writes the lease file.
 //
 // DHCPv4 and DHCPv6 use the same code. The parts specific to DHCPv6 are in options6.go and in subnets6.go,
 // which also merges both protocols into one configuration. ddns.go translates DNS updates.
@@ -48,29 +48,23 @@ type Imported struct {
 
 // Import reads a Kea configuration (JSON with comments and includes) and returns ours. Unknown elements are
 // not an error: the report lists every element that was changed or not imported, with its line, so that the
-// operator can decide whether the result is good enough. Import returns a *SyntaxError if the input is not a
-// Kea configuration at all.
+// operator can decide whether the result is good enough. Import returns an *importer.SyntaxError if the input
+// is not a Kea configuration at all.
 //
 // name is the file name for the report, and open reads included files. checks find problems in addition to
 // those of Validate, and use the same paths. Elements that they reject are not imported either.
-func Import(name string, src []byte, open Open, checks ...Check) (*Imported, error) {
-	return ImportFrom(Sources{Files: []File{{name, src}}, Open: open}, checks...)
-}
-
-// File is the content of a file, with its name for the report.
-type File struct {
-	Name string
-	Text []byte
+func Import(name string, src []byte, open importer.Open, checks ...Check) (*Imported, error) {
+	return ImportFrom(Sources{Files: []importer.File{{Name: name, Text: src}}, Open: open}, checks...)
 }
 
 // Sources holds the input files of an import.
 type Sources struct {
 	// Files holds the configuration of kea-dhcp4, kea-dhcp6 or both, which are merged into one.
-	Files []File
+	Files []importer.File
 	// Open reads included files.
-	Open Open
+	Open importer.Open
 	// ServerDUIDs holds the files in which DHCPv6 servers store their DUID (ServerDUIDFile).
-	ServerDUIDs []File
+	ServerDUIDs []importer.File
 }
 
 // ImportFrom is Import for several files.
@@ -118,8 +112,9 @@ func translate(from Sources) (*translator, error) {
 				continue
 			}
 			if found = true; *one.to != nil {
-				return nil, &SyntaxError{f.Name, dhcp.line, dhcp.column, one.key + " is also in " + (*one.to).dhcp.file +
-					": pass only one file per protocol"}
+				return nil, &importer.SyntaxError{File: f.Name, Line: dhcp.line, Column: dhcp.column,
+					Text: one.key + " is also in " + (*one.to).dhcp.file +
+						": pass only one file per protocol"}
 			}
 			*one.to = &protocolRoot{file, dhcp}
 		}
@@ -128,8 +123,8 @@ func translate(from Sources) (*translator, error) {
 		}
 	}
 	if four == nil && six == nil {
-		return nil, &SyntaxError{from.Files[0].Name, 1, 1,
-			"this file only configures DNS updates: also pass the file of kea-dhcp4 or kea-dhcp6"}
+		return nil, &importer.SyntaxError{File: from.Files[0].Name, Line: 1, Column: 1,
+			Text: "this file only configures DNS updates: also pass the file of kea-dhcp4 or kea-dhcp6"}
 	}
 	if !four.updates() && !six.updates() {
 		t.say(t.ddns, importer.Imported, noUpdates, "")
@@ -281,8 +276,8 @@ func configOf(root *node) (*node, string) {
 }
 
 // noDHCP returns the error for a file that has neither Dhcp4 nor Dhcp6.
-func noDHCP(name string, root *node) *SyntaxError {
-	e := &SyntaxError{File: name, Line: root.line, Column: root.column}
+func noDHCP(name string, root *node) *importer.SyntaxError {
+	e := &importer.SyntaxError{File: name, Line: root.line, Column: root.column}
 	switch {
 	case root.get("result") != nil:
 		e.Text = "this Kea response contains no configuration (" + textOf(root,
@@ -450,12 +445,13 @@ func (t *translator) wrongForm(n *node, want string) {
 const ServerDUIDFile = "kea-dhcp6-serverid"
 
 // serverDUID parses a ServerDUIDFile. Renewing clients identify the server by its DUID.
-func serverDUID(f File) ([]byte, error) {
+func serverDUID(f importer.File) ([]byte, error) {
 	text := strings.TrimSpace(string(f.Text))
 	duid, err := colonHex(text, 130)
 	if err != nil || len(duid) < 3 {
-		return nil, &SyntaxError{f.Name, 1, 1, fmt.Sprintf("%.40q is not a DUID in hex: pass the file %s from "+
-			"the data folder of kea-dhcp6", text, ServerDUIDFile)}
+		return nil, &importer.SyntaxError{File: f.Name, Line: 1, Column: 1,
+			Text: fmt.Sprintf("%.40q is not a DUID in hex: pass the file %s from "+
+				"the data folder of kea-dhcp6", text, ServerDUIDFile)}
 	}
 	return duid, nil
 }

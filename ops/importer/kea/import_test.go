@@ -39,15 +39,15 @@ func TestImport(t *testing.T) {
 				files[f.Name] = f.Data
 			}
 			got := map[string]string{}
-			sources := kea.Sources{Files: []kea.File{{Name: "kea.conf", Text: files["kea.conf"]}}, Open: from(files)}
+			sources := kea.Sources{Files: []importer.File{{Name: "kea.conf", Text: files["kea.conf"]}}, Open: from(files)}
 			if six := files["kea6.conf"]; six != nil {
-				sources.Files = append(sources.Files, kea.File{Name: "kea6.conf", Text: six})
+				sources.Files = append(sources.Files, importer.File{Name: "kea6.conf", Text: six})
 			}
 			if ddns := files["ddns.conf"]; ddns != nil {
-				sources.Files = append(sources.Files, kea.File{Name: "ddns.conf", Text: ddns})
+				sources.Files = append(sources.Files, importer.File{Name: "ddns.conf", Text: ddns})
 			}
 			if duid := files["serverid"]; duid != nil {
-				sources.ServerDUIDs = []kea.File{{Name: "serverid", Text: duid}}
+				sources.ServerDUIDs = []importer.File{{Name: "serverid", Text: duid}}
 			}
 			out, err := kea.ImportFrom(sources)
 			if err != nil {
@@ -93,7 +93,7 @@ func checkArchive(t *testing.T, name string, a *txtar.Archive, got map[string]st
 }
 
 // from opens the files of an archive.
-func from(files map[string][]byte) kea.Open {
+func from(files map[string][]byte) importer.Open {
 	return func(name string) ([]byte, error) {
 		if b, ok := files[name]; ok {
 			return b, nil
@@ -148,7 +148,7 @@ func TestImport_NoConfiguration(t *testing.T) {
 		`[{"result": 1, "text": "x"}]`: `this Kea response contains no configuration (x): save the response to config-get`,
 	} {
 		_, err := kea.Import("kea.conf", []byte(src), from(nil))
-		var syntax *kea.SyntaxError
+		var syntax *importer.SyntaxError
 		if !errors.As(err, &syntax) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40q: %v, want %q", src, err, want)
 		}

@@ -109,7 +109,7 @@ func TestImport6_PoolsOfPrefixes(t *testing.T) {
 
 // TestImport6_ServerDUID checks that an invalid file is refused, and that the error names the right file.
 func TestImport6_ServerDUID(t *testing.T) {
-	_, err := kea.ImportFrom(kea.Sources{ServerDUIDs: []kea.File{{Name: "x", Text: []byte("{}")}}})
+	_, err := kea.ImportFrom(kea.Sources{ServerDUIDs: []importer.File{{Name: "x", Text: []byte("{}")}}})
 	if err == nil || !strings.Contains(err.Error(), kea.ServerDUIDFile) {
 		t.Errorf("%v", err)
 	}

@@ -23,11 +23,11 @@ const leaseHeader = "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fq
 var sameAddr = cmp.Comparer(func(a, b netip.Addr) bool { return a == b })
 
 // readAll reads the files in order.
-func readAll(t *testing.T, files ...string) *kea.Leases {
+func readAll(t *testing.T, files ...string) *importer.Leases {
 	t.Helper()
-	out := new(kea.Leases)
+	out := new(importer.Leases)
 	for i, text := range files {
-		if err := out.Read(string(rune('a'+i)), strings.NewReader(text)); err != nil {
+		if err := kea.ReadLeases(string(rune('a'+i)), strings.NewReader(text), out); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -42,7 +42,7 @@ func TestLeases_Columns(t *testing.T) {
 		short.Reset()
 		short.WriteString(strings.Join(words, ",") + "\r\n" + strings.Join(row[:columns], ",") + "\r\n\n")
 		got := readAll(t, short.String()).All()
-		want := []kea.Lease{{
+		want := []importer.Lease{{
 			Addr: netip.MustParseAddr("192.0.2.3"), CHAddr: []byte{2, 0x67, 0, 0, 0, 3}, ClientID: []byte{1, 2, 3},
 			Lifetime: 3600, Expire: 1700003600, SubnetID: 7, Hostname: "three,example.org", File: "a", Line: 2,
 		}}
@@ -168,20 +168,20 @@ func TestLeases_NoLeaseFile(t *testing.T) {
 		"address,hwaddr\n":              "2 columns, expected at least 9",
 		strings.Repeat("x", 2<<20):      "is this a lease file?",
 	} {
-		err := new(kea.Leases).Read("f", strings.NewReader(text))
+		err := kea.ReadLeases("f", strings.NewReader(text), new(importer.Leases))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.30q: %v, want %q", text, err, want)
 		}
 	}
-	var syntax *kea.SyntaxError
-	if err := new(kea.Leases).Read("f", strings.NewReader("x\n")); !errors.As(err, &syntax) || syntax.Line != 1 {
+	var syntax *importer.SyntaxError
+	if err := kea.ReadLeases("f", strings.NewReader("x\n"), new(importer.Leases)); !errors.As(err, &syntax) || syntax.Line != 1 {
 		t.Errorf("no position: %v", err)
 	}
 }
 
 // TestLeaseWriter_IsReadBack checks that written leases are read back unchanged.
 func TestLeaseWriter_IsReadBack(t *testing.T) {
-	want := []kea.Lease{
+	want := []importer.Lease{
 		{
 			Addr: netip.MustParseAddr("192.0.2.1"), CHAddr: []byte{2, 0x67, 0, 0, 0, 1}, Lifetime: 3600,
 			Expire: 1700003600, SubnetID: 7, Hostname: "a,b&c", RelayInfo: []byte{1, 2, 'g', 'e'}, File: "a", Line: 2,
@@ -218,8 +218,8 @@ func FuzzLeases(f *testing.F) {
 	f.Add("192.0.2.1,02:67:00:00:00:01,01:02,3600,1700001800,1,0,0,a&#x2cb,0,{ \"ISC\": { \"relay-agent-info\": \"0x01\" } },0")
 	f.Add("192.0.2.1,,,86400,1700000600,1,0,0,,1,,0")
 	f.Fuzz(func(t *testing.T, row string) {
-		in := new(kea.Leases)
-		if err := in.Read("f", strings.NewReader(leaseHeader+row)); err != nil {
+		in := new(importer.Leases)
+		if err := kea.ReadLeases("f", strings.NewReader(leaseHeader+row), in); err != nil {
 			return
 		}
 		for _, l := range in.All() {
@@ -232,8 +232,8 @@ func FuzzLeases(f *testing.F) {
 			if err := w.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			again := new(kea.Leases)
-			if err := again.Read("f", &b); err != nil || len(again.All()) != 1 {
+			again := new(importer.Leases)
+			if err := kea.ReadLeases("f", &b, again); err != nil || len(again.All()) != 1 {
 				t.Errorf("%+v was written, and not read: %v", l, err)
 			}
 		}
@@ -259,7 +259,7 @@ func TestLeases_OfAPair(t *testing.T) {
 	for _, files := range [][]string{{one, two}, {two, one}} {
 		all := readAll(t, files[0])
 		all.Another(now)
-		if err := all.Read("b", strings.NewReader(files[1])); err != nil {
+		if err := kea.ReadLeases("b", strings.NewReader(files[1]), all); err != nil {
 			t.Fatal(err)
 		}
 		var got []string

@@ -26,6 +26,36 @@ const (
 		"fqdn_fwd,fqdn_rev,hostname,hwaddr,state,user_context,hwtype,hwaddr_source,pool_id"
 )
 
+// The states of a lease in the file. Reclaimed and released leases are remembered for their clients.
+const (
+	stateAssigned  = 0
+	stateDeclined  = 1
+	stateReclaimed = 2
+	stateReleased  = 3
+	// stateRegistered marks an address that the client generated itself (RFC 9686).
+	stateRegistered = 4
+)
+
+// LeaseFiles returns the files of a memfile in reading order. The files left by the lease file cleanup (LFC)
+// come first.
+func LeaseFiles(name string, exists func(string) bool) []string {
+	var out []string
+	for _, group := range [][]string{{name + ".completed"}, {name + ".2", name + ".1"}} {
+		for _, f := range group {
+			if exists(f) {
+				out = append(out, f)
+			}
+		}
+		if len(out) > 0 {
+			break
+		}
+	}
+	if exists(name) || len(out) == 0 {
+		out = append(out, name)
+	}
+	return out
+}
+
 // schema describes the columns of a file.
 type schema struct {
 	names []string
@@ -55,12 +85,12 @@ func (r *record) get(name string) string {
 // lineMax is the maximum length of a line. It leaves room for a long user context.
 const lineMax = 1 << 20
 
-// Read adds the rows of one file, which replace earlier rows for the same address. It returns an error if the
-// input is not a memfile or cannot be read to its end.
-func (s *Leases) Read(file string, r io.Reader) error {
-	r, err := asUTF8(r)
+// ReadLeases adds the rows of one file, which replace earlier rows for the same address. It returns an error
+// if the input is not a memfile or cannot be read to its end.
+func ReadLeases(file string, r io.Reader, to *importer.Leases) error {
+	r, err := textfile.NewReader(r)
 	if err != nil {
-		return fmt.Errorf("%s: %w", file, err)
+		return importer.NotText(file, err)
 	}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), lineMax)
@@ -77,7 +107,7 @@ func (s *Leases) Read(file string, r io.Reader) error {
 			}
 			continue
 		}
-		s.row(file, n, record{columns, strings.Split(line, ",")})
+		addRow(file, n, record{columns, strings.Split(line, ",")}, to)
 	}
 	if err := lines.Err(); err != nil {
 		return fmt.Errorf("%s:%d: %w: is this a lease file?", file, n+1, err)
@@ -85,55 +115,48 @@ func (s *Leases) Read(file string, r io.Reader) error {
 	return nil
 }
 
-// asUTF8 returns a reader that converts UTF-16 input to UTF-8. PowerShell, for example, saves files as
-// UTF-16. Other input is streamed unchanged.
-func asUTF8(r io.Reader) (io.Reader, error) {
-	b := bufio.NewReader(r)
-	if head, _ := b.Peek(2); len(head) < 2 || head[0] != 0 && head[1] != 0 && head[0] < 0xfe {
-		return b, nil
-	}
-	all, err := io.ReadAll(b)
-	return strings.NewReader(textfile.Lenient(all)), err
-}
-
 // header checks the first line and returns the columns of the file.
 func header(file string, line int, names string) (schema, error) {
-	got, want, server := strings.Split(strings.TrimPrefix(names, "\ufeff"), ","), schemaOf(leaseColumns), "4"
+	got, want, server := strings.Split(names, ","), schemaOf(leaseColumns), "4"
 	if len(got) > 1 && got[1] == "duid" {
 		want, server = schemaOf(leaseColumns6), "6"
 	}
 	for i := range min(len(got), len(want.names)) {
 		if got[i] != want.names[i] {
-			return schema{}, &SyntaxError{file, line, 1, fmt.Sprintf("column %d is %.40q, expected %s: this is "+
-				"not a memfile of kea-dhcp%s; to export leases from a database, use kea-admin lease-dump",
-				i+1, got[i], want.names[i], server)}
+			return schema{}, &importer.SyntaxError{File: file, Line: line, Column: 1,
+				Text: fmt.Sprintf("column %d is %.40q, expected %s: this is "+
+					"not a memfile of kea-dhcp%s; to export leases from a database, use kea-admin lease-dump",
+					i+1, got[i], want.names[i], server)}
 		}
 	}
 	if len(got) < want.least {
-		return schema{}, &SyntaxError{file, line, 1, fmt.Sprintf(
-			"found %d columns, expected at least %d: this is not a memfile of kea-dhcp%s", len(got), want.least,
-			server)}
+		return schema{}, &importer.SyntaxError{File: file, Line: line, Column: 1,
+			Text: fmt.Sprintf(
+				"found %d columns, expected at least %d: this is not a memfile of kea-dhcp%s", len(got), want.least,
+				server)}
 	}
 	return want, nil
 }
 
-// row reads one row. An unreadable row is reported as not imported.
-func (s *Leases) row(file string, line int, r record) {
-	l := Lease{File: file, Line: line}
+// row is a lease that is being read from a record.
+type row struct{ importer.Lease }
+
+// addRow reads one row. An unreadable row is reported as not imported.
+func addRow(file string, line int, r record, s *importer.Leases) {
+	l := row{importer.Lease{File: file, Line: line}}
 	deleted, err := l.parse(&r, s)
 	switch {
 	case err != nil:
-		s.Leave(l, err)
+		s.Leave(l.Lease, err)
 	case deleted:
-		s.byAddr.remove(l.unit())
+		s.Remove(l.Addr, l.Bits)
 	default:
-		s.byAddr.put(l)
+		s.Add(l.Lease)
 	}
-	s.rows++
 }
 
 // parse reads the columns of a row. A lifetime of 0 means that the lease was deleted.
-func (l *Lease) parse(r *record, s *Leases) (deleted bool, err error) {
+func (l *row) parse(r *record, s *importer.Leases) (deleted bool, err error) {
 	if len(r.fields) < r.least {
 		return false, fmt.Errorf("found %d columns, expected at least %d: is the row truncated?", len(r.fields),
 			r.least)
@@ -157,7 +180,7 @@ func (l *Lease) parse(r *record, s *Leases) (deleted bool, err error) {
 		return false, err
 	}
 	if r.get("fqdn_fwd") == "1" || r.get("fqdn_rev") == "1" {
-		s.dns++
+		s.InDNS++
 	}
 	l.hostname(r.get("hostname"), s)
 	l.relayInfo(unescape(r.get("user_context")), s)
@@ -168,13 +191,13 @@ func (l *Lease) parse(r *record, s *Leases) (deleted bool, err error) {
 		return false, errors.New("the lease has no client identifier, DUID or hardware address")
 	}
 	if l.Lifetime != 0 && len(l.CHAddr) > 0 && len(l.CHAddr) != 6 && l.Key().IsHardware() {
-		s.say(l, importer.Changed, "the file does not give the hardware type, so Ethernet was assumed", "")
+		s.Changed(&l.Lease, "the file does not give the hardware type, so Ethernet was assumed")
 	}
 	return l.Lifetime == 0, nil
 }
 
 // client4 reads the address and the client identifier.
-func (l *Lease) client4(r *record) (err error) {
+func (l *row) client4(r *record) (err error) {
 	if l.Addr, err = netip.ParseAddr(r.get("address")); err != nil || !l.Addr.Is4() {
 		return fmt.Errorf("%.40q is not an IPv4 address", r.get("address"))
 	}
@@ -191,7 +214,7 @@ const (
 
 // client6 reads the address or prefix and the client's identity. Only declined addresses have an empty DUID,
 // written as 00:00:00 or 00.
-func (l *Lease) client6(r *record) (err error) {
+func (l *row) client6(r *record) (err error) {
 	if l.Addr, err = netip.ParseAddr(r.get("address")); err != nil || !l.Addr.Is6() || l.Addr.Is4In6() {
 		return fmt.Errorf("%.40q is not an IPv6 address", r.get("address"))
 	}
@@ -221,7 +244,7 @@ func (l *Lease) client6(r *record) (err error) {
 }
 
 // times reads the lifetime, the expiry time and the subnet ID.
-func (l *Lease) times(r *record) error {
+func (l *row) times(r *record) error {
 	lifetime, err1 := strconv.ParseUint(r.get("valid_lifetime"), 10, 32)
 	expire, err2 := strconv.ParseInt(r.get("expire"), 10, 64)
 	id, err3 := strconv.ParseUint(r.get("subnet_id"), 10, 32)
@@ -234,7 +257,7 @@ func (l *Lease) times(r *record) error {
 }
 
 // state reads the state of the lease.
-func (l *Lease) state(word string, ipv6 bool) error {
+func (l *row) state(word string, ipv6 bool) error {
 	if word == "" {
 		return nil // Old releases stored only assigned leases.
 	}
@@ -283,10 +306,10 @@ func unescape(s string) string {
 }
 
 // hostname reads a host name. A name that is unsafe to display is not imported.
-func (l *Lease) hostname(s string, all *Leases) {
+func (l *row) hostname(s string, all *importer.Leases) {
 	name, ok := importer.Hostname(unescape(s))
 	if !ok {
-		all.say(l, importer.Changed, "imported without its host name, which is too long or not valid text", "")
+		all.Changed(&l.Lease, "imported without its host name, which is too long or not valid text")
 	}
 	l.Hostname = name
 }
@@ -294,7 +317,7 @@ func (l *Lease) hostname(s string, all *Leases) {
 // relayInfo reads the relay agent information from the user context: {"ISC": {"relay-agent-info": …}}. The
 // value is an object with sub-options or, in older releases, only the octets. The rest of the context is not
 // imported.
-func (l *Lease) relayInfo(context string, s *Leases) {
+func (l *row) relayInfo(context string, s *importer.Leases) {
 	if context == "" {
 		return
 	}
@@ -302,7 +325,7 @@ func (l *Lease) relayInfo(context string, s *Leases) {
 		return nil, fmt.Errorf("includes are not allowed in a lease")
 	})
 	if err != nil {
-		s.say(l, importer.Changed, "imported without its user context, which is not valid JSON", "")
+		s.Changed(&l.Lease, "imported without its user context, which is not valid JSON")
 		return
 	}
 	if agents := itemsOf(read.root.get("ISC"), "relay-info"); len(agents) > 0 {
@@ -314,13 +337,13 @@ func (l *Lease) relayInfo(context string, s *Leases) {
 		info = inner
 	}
 	if info == nil || info.form != isText {
-		s.say(l, importer.Changed, "imported without its user context", "")
+		s.Changed(&l.Lease, "imported without its user context")
 		return
 	}
 	octets, err := parseOctets(info.text)
 	if err != nil || len(octets) > 4096 {
-		s.say(l, importer.Changed,
-			"imported without its relay agent information, which is not valid hex or is too long", "")
+		s.Changed(&l.Lease,
+			"imported without its relay agent information, which is not valid hex or is too long")
 		return
 	}
 	l.RelayInfo = octets
@@ -370,7 +393,7 @@ func NewLeaseWriter(w io.Writer) *LeaseWriter {
 }
 
 // Write adds a lease. It writes all columns of the format that Kea uses since 2.4.
-func (w *LeaseWriter) Write(l *Lease) {
+func (w *LeaseWriter) Write(l *importer.Lease) {
 	state := stateAssigned
 	if l.Declined {
 		state = stateDeclined

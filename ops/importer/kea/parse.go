@@ -12,6 +12,7 @@ import (
 	"unicode/utf16"
 
 	"port67/internal/textfile"
+	"port67/ops/importer"
 )
 
 // Limits for a configuration, so that a typing mistake cannot exhaust the memory or the stack.
@@ -94,21 +95,6 @@ type position struct {
 	line, column int
 }
 
-// SyntaxError is the error for input that is not a Kea configuration.
-type SyntaxError struct {
-	File         string
-	Line, Column int
-	Text         string // the problem and the remedy
-}
-
-// Error returns the position and the text.
-func (e *SyntaxError) Error() string {
-	if e.Line == 0 {
-		return e.File + ": " + e.Text
-	}
-	return fmt.Sprintf("%s:%d:%d: %s", e.File, e.Line, e.Column, e.Text)
-}
-
 // source is one file that is being read.
 type source struct {
 	text string
@@ -116,16 +102,13 @@ type source struct {
 	position
 }
 
-// Open returns the content of an included file, like os.ReadFile.
-type Open func(name string) ([]byte, error)
-
 // parser reads one configuration and the files that it includes.
 type parser struct {
-	open   Open
+	open   importer.Open
 	stack  []source // the innermost file last
 	octets int
 	parseResult
-	err *SyntaxError
+	err *importer.SyntaxError
 }
 
 // parseResult is a parsed configuration, with the irregularities to report.
@@ -136,7 +119,7 @@ type parseResult struct {
 }
 
 // parse parses a file, which must contain exactly one value.
-func parse(name string, src []byte, open Open) (*parseResult, error) {
+func parse(name string, src []byte, open importer.Open) (*parseResult, error) {
 	p := &parser{open: open}
 	p.push(name, src)
 	p.root = p.value(nil, "", 0)
@@ -172,7 +155,9 @@ func (p *parser) fail(format string, args ...any) { p.failAt(p.here(), format, a
 
 func (p *parser) failAt(at position, format string, args ...any) {
 	if p.err == nil {
-		p.err = &SyntaxError{at.file, at.line, at.column, fmt.Sprintf(format, args...)}
+		p.err = &importer.SyntaxError{
+			File: at.file, Line: at.line, Column: at.column, Text: fmt.Sprintf(format, args...),
+		}
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 )
 
 // Import reads the output of Export-DhcpServer and returns our configuration. Unknown elements are not an
-// error; the report lists them. It returns a *kea.SyntaxError if the input is not such an export. checks are
-// as in kea.Import.
+// error; the report lists them. It returns an *importer.SyntaxError if the input is not such an export.
+// checks are as in kea.Import.
 func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error) {
 	server, err := parse(name, src)
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 
 	"port67/internal/textfile"
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 	"port67/storage/config"
 )
 
@@ -45,10 +44,13 @@ type row struct {
 
 // ReadLeases adds the leases of a Windows DHCP server to those read earlier. The input is CSV or the output
 // of Export-DhcpServer -Leases. now is in seconds since 1970. A lease without an end time, such as that of a
-// reservation, is assumed to have been renewed at now. It returns a *kea.SyntaxError if the input is not a
-// lease file or if its dates are ambiguous.
-func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
-	decoded := textfile.Lenient(src)
+// reservation, is assumed to have been renewed at now. It returns an *importer.SyntaxError if the input is
+// not a lease file or if its dates are ambiguous.
+func ReadLeases(name string, src []byte, now int64, to *importer.Leases) error {
+	decoded, err := textfile.Lenient(src)
+	if err != nil {
+		return importer.NotText(name, err)
+	}
 	read := csvRows
 	if strings.HasPrefix(strings.TrimSpace(decoded), "<") {
 		read = xmlRows
@@ -61,15 +63,15 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 	if err != nil {
 		return err
 	}
-	var late, guessed kea.Lease
-	remark := func(l kea.Lease, why, todo string) {
+	var late, guessed importer.Lease
+	remark := func(l importer.Lease, why, todo string) {
 		if l.Line > 0 {
 			to.Report.Say(importer.Place{File: name, Line: l.Line, Column: 1, Element: "lease " + l.Addr.String()},
 				importer.Changed, why, todo)
 		}
 	}
 	for _, r := range rows {
-		l := kea.Lease{File: name, Line: r.line}
+		l := importer.Lease{File: name, Line: r.line}
 		held, certain, err := leaseOf(&l, now, r.fields, order)
 		switch {
 		case err != nil:
@@ -110,7 +112,7 @@ func csvRows(name, src string) ([]row, error) {
 			break
 		}
 	}
-	return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1,
+	return nil, &importer.SyntaxError{File: name, Line: 1, Column: 1,
 		Text: "the column IPAddress is missing: " + byCommand}
 }
 
@@ -136,7 +138,8 @@ func tableRows(name, src string, separator rune) ([]row, error) {
 			return out, nil
 		}
 		if wrong := new(csv.ParseError); errors.As(err, &wrong) {
-			return nil, &kea.SyntaxError{File: name, Line: wrong.Line, Column: wrong.Column, Text: wrong.Err.Error()}
+			return nil, &importer.SyntaxError{File: name, Line: wrong.Line, Column: wrong.Column,
+				Text: wrong.Err.Error()}
 		}
 		line, _ := rows.FieldPos(0)
 		if columns == nil {
@@ -168,12 +171,12 @@ func complete(name string, line int, columns []string) error {
 		{columnAddress, "IPAddress"}, {columnClient, "ClientId"}, {columnState, "AddressState"},
 	} {
 		if !has[c[0]] {
-			return &kea.SyntaxError{File: name, Line: line, Column: 1,
+			return &importer.SyntaxError{File: name, Line: line, Column: 1,
 				Text: "the column " + c[1] + " is missing: " + byCommand}
 		}
 	}
 	if !has[columnEnd] && !has[columnLocal] {
-		return &kea.SyntaxError{
+		return &importer.SyntaxError{
 			File: name, Line: line, Column: 1, Text: "the file needs the column Ends or LeaseExpiryTime: " + byCommand,
 		}
 	}
@@ -201,7 +204,7 @@ func xmlRows(name, src string) ([]row, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1,
+		return nil, &importer.SyntaxError{File: name, Line: 1, Column: 1,
 			Text: "the file contains no leases: use Export-DhcpServer -Leases, or " + byCommand}
 	}
 	return out, nil
@@ -217,7 +220,7 @@ func (r *row) endOf() string {
 func orderOfAll(name string, rows []row) (dateOrder, error) {
 	order, doubtful := anyOrder, row{}
 	fail := func(r row, format string) error {
-		return &kea.SyntaxError{
+		return &importer.SyntaxError{
 			File: name, Line: r.line, Column: 1, Text: fmt.Sprintf(format, r.endOf()) + ": " + byCommand,
 		}
 	}
@@ -245,7 +248,7 @@ const endlessYear = 9000
 
 // leaseOf reads one lease from its columns. held is false if no client has the address yet. certain is false
 // if the time zone of the end time is unknown.
-func leaseOf(l *kea.Lease, now int64, fields map[string]string, order dateOrder,
+func leaseOf(l *importer.Lease, now int64, fields map[string]string, order dateOrder,
 ) (held, certain bool, err error) {
 	if l.Addr, err = netip.ParseAddr(fields[columnAddress]); err != nil || !l.Addr.Is4() {
 		return false, true, fmt.Errorf("%.40q is not an IPv4 address", fields[columnAddress])
@@ -304,7 +307,8 @@ func secondsOf(s string) int64 {
 }
 
 // timesOf reads the lease time and the end of a lease.
-func timesOf(l *kea.Lease, now int64, fields map[string]string, order dateOrder) (certain bool, err error) {
+func timesOf(l *importer.Lease, now int64, fields map[string]string, order dateOrder,
+) (certain bool, err error) {
 	seconds := int64(usualSeconds)
 	if s := fields[columnSeconds]; s != "" {
 		if seconds = secondsOf(s); seconds <= 0 {

@@ -9,7 +9,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 	"port67/ops/importer/microsoft"
 )
 
@@ -33,7 +32,7 @@ func TestReadLeases(t *testing.T) {
 "192.0.2.12","02-67-00-00-00-0c","","Active","","1.5"
 "2001:db8::1","02-67-00-00-00-0d","","Active","","3600"
 `
-	in := new(kea.Leases)
+	in := new(importer.Leases)
 	src := "\ufeff#TYPE Selected.Microsoft.Management.Infrastructure.CimInstance\r\n" + header +
 		strings.ReplaceAll(rows, "\n", "\r\n")
 	if err := microsoft.ReadLeases("leases.csv", []byte(src), ten, in); err != nil {
@@ -74,7 +73,7 @@ func TestReadLeases_NoLeases(t *testing.T) {
 		"IPAddress,ClientId\n":       "f:1:1: the column AddressState is missing: " + wanted,
 		header + "1,2,3,4,5,\"6\n\n": `f:3:2: extraneous or missing " in quoted-field`,
 	} {
-		err := microsoft.ReadLeases("f", []byte(src), ten, new(kea.Leases))
+		err := microsoft.ReadLeases("f", []byte(src), ten, new(importer.Leases))
 		if err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", src, err, want)
 		}
@@ -115,7 +114,7 @@ func TestReadLeases_AsSaved(t *testing.T) {
 			`<LeaseExpiryTime>2026-03-28T13:00:00+01:00</LeaseExpiryTime></Lease></Leases></Scope></Scopes></IPv4>` +
 			`</DHCPServer>`, utc},
 	} {
-		in := new(kea.Leases)
+		in := new(importer.Leases)
 		if err := microsoft.ReadLeases("f", []byte(c.src), ten, in); err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
@@ -137,7 +136,7 @@ func TestReadLeases_DayOrMonth(t *testing.T) {
 		second + "13/05/2026 12:00\n": "2026-05-05T00:00:00Z",
 		second + "13/05/2026 12:00\n192.0.2.3,02-67-00-00-00-03,Active,05/13/2026 12:00\n": "f:4:1: \"05/13/2026 12:00\" has day and month",
 	} {
-		in := new(kea.Leases)
+		in := new(importer.Leases)
 		err := microsoft.ReadLeases("f", []byte(head+more), ten, in)
 		got := fmt.Sprint(err)
 		if err == nil {
@@ -152,7 +151,7 @@ func TestReadLeases_DayOrMonth(t *testing.T) {
 func FuzzReadLeases(f *testing.F) {
 	f.Add([]byte(header + `"192.0.2.1","02-67-00-00-00-01","pc","Active","2026-03-26 12:00:00Z","28800"`))
 	f.Fuzz(func(t *testing.T, src []byte) {
-		in := new(kea.Leases)
+		in := new(importer.Leases)
 		if microsoft.ReadLeases("leases.csv", src, ten, in) != nil {
 			return
 		}

@@ -8,7 +8,6 @@ import (
 
 	"port67/internal/textfile"
 	"port67/ops/importer"
-	"port67/ops/importer/kea"
 )
 
 // depthMax is the maximum nesting depth of elements.
@@ -46,15 +45,15 @@ func (e *element) all(in, name string) []*element {
 // parse reads the file and returns its DHCPServer element, which contains IPv4.
 func parse(name string, src []byte) (*element, error) {
 	decoded, err := textfile.Decode(src)
-	if wrong := new(textfile.Error); errors.As(err, &wrong) {
-		return nil, &kea.SyntaxError{File: name, Line: wrong.Line, Column: wrong.Column, Text: wrong.Text}
+	if err != nil {
+		return nil, importer.NotText(name, err)
 	}
 	d := xml.NewDecoder(strings.NewReader(decoded))
 	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil } // Already UTF-8.
 	open := []*element{{Place: importer.Place{File: name, Line: 1, Column: 1}}}
 	fail := func(why string) error {
 		line, column := d.InputPos()
-		return &kea.SyntaxError{File: name, Line: line, Column: column, Text: why}
+		return &importer.SyntaxError{File: name, Line: line, Column: column, Text: why}
 	}
 	for {
 		line, column := d.InputPos()

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"port67/ops/importer"
 	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
 	"port67/storage/config"
 )
 
@@ -27,8 +27,8 @@ func refusalsAfter(t *testing.T, accepted, next string) []Refusal {
 			}
 			return nil, &net.DNSError{Name: name, IsNotFound: true}
 		}})
-		file := kea.File{Name: "dhcpd.conf", Text: []byte("subnet 10.67.0.0 netmask 255.255.0.0 {}\n" + text)}
-		in, err := isc.ImportFrom(isc.Sources{Files: []kea.File{file}, Lookup: host.Lookup})
+		file := importer.File{Name: "dhcpd.conf", Text: []byte("subnet 10.67.0.0 netmask 255.255.0.0 {}\n" + text)}
+		in, err := isc.ImportFrom(isc.Sources{Files: []importer.File{file}, Lookup: host.Lookup})
 		if err != nil {
 			t.Fatal(err)
 		}

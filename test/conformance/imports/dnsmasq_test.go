@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"port67/ops/importer"
 	"port67/ops/importer/dnsmasq"
 	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
@@ -20,7 +21,7 @@ func Dnsmasq() *Server {
 			"dnsmasq", "--no-daemon", "--log-facility=-", "--conf-file=dnsmasq.conf", "--dhcp-leasefile=leases",
 			"--user=root", "--pid-file=", "--no-ping", "--no-resolv", "--no-hosts",
 		},
-		Import: func(name string, src []byte, open kea.Open) (*kea.Imported, error) {
+		Import: func(name string, src []byte, open importer.Open) (*kea.Imported, error) {
 			from := dnsmasq.Sources{Open: open, Addrs: []string{"10.67.0.2/16"}}
 			return dnsmasq.Import(name, src, from, classify.Accept)
 		},

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"port67/ops/importer"
 	"port67/ops/importer/isc"
 	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
@@ -20,7 +21,7 @@ type Server struct {
 	Command []string
 	// Prepare adapts the configuration for a fast test. It is nil if no change is needed.
 	Prepare func(text string) string
-	Import  func(name string, src []byte, open kea.Open) (*kea.Imported, error)
+	Import  func(name string, src []byte, open importer.Open) (*kea.Imported, error)
 	// Usual lists the intended differences that occur with any configuration.
 	Usual []Usual
 }
@@ -42,7 +43,7 @@ func ISC() *Server {
 		Prepare: func(text string) string {
 			return "ping-check off; " + pings.ReplaceAllString(places.ReplaceAllString(text, ""), "ping-check off")
 		},
-		Import: func(name string, src []byte, open kea.Open) (*kea.Imported, error) {
+		Import: func(name string, src []byte, open importer.Open) (*kea.Imported, error) {
 			return isc.Import(name, src, open, classify.Accept)
 		},
 		Usual: usualISC(),
@@ -61,7 +62,7 @@ func Kea() *Server {
 	return &Server{
 		Name: "Kea", File: "kea-dhcp4.conf", Ready: "DHCP4_STARTED", Package: "kea-dhcp4-server",
 		Command: []string{"env", "KEA_PIDFILE_DIR=.", "KEA_LOCKFILE_DIR=.", "kea-dhcp4", "-c", "kea-dhcp4.conf"},
-		Import: func(name string, src []byte, open kea.Open) (*kea.Imported, error) {
+		Import: func(name string, src []byte, open importer.Open) (*kea.Imported, error) {
 			return kea.Import(name, src, open, classify.Accept)
 		},
 	}

@@ -1,4 +1,4 @@
-package kea
+package importer
 
 import (
 	"cmp"
@@ -8,24 +8,13 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/ops/importer"
 	"port67/storage/lease"
 )
 
-// infinite is the value of an infinite lifetime in the file.
+// infinite is the value of an infinite lifetime.
 const infinite = math.MaxUint32
 
-// The states of a lease in the file. Reclaimed and released leases are remembered for their clients.
-const (
-	stateAssigned  = 0
-	stateDeclined  = 1
-	stateReclaimed = 2
-	stateReleased  = 3
-	// stateRegistered marks an address that the client generated itself (RFC 9686).
-	stateRegistered = 4
-)
-
-// Lease is one row of a memfile.
+// Lease is one lease of the old server, with its place in the lease file.
 type Lease struct {
 	Addr      netip.Addr
 	CHAddr    []byte
@@ -96,34 +85,13 @@ func (l *Lease) Age(now int64) lease.Seconds {
 	return lease.Seconds(min(max(now-l.Heard(), 0), infinite-1))
 }
 
-// LeaseFiles returns the files of a memfile in reading order. The files left by the lease file cleanup (LFC)
-// come first.
-func LeaseFiles(name string, exists func(string) bool) []string {
-	var out []string
-	for _, group := range [][]string{{name + ".completed"}, {name + ".2", name + ".1"}} {
-		for _, f := range group {
-			if exists(f) {
-				out = append(out, f)
-			}
-		}
-		if len(out) > 0 {
-			break
-		}
-	}
-	if exists(name) || len(out) == 0 {
-		out = append(out, name)
-	}
-	return out
-}
-
-// Leases holds the content of a memfile's files. Only the last row of each address is kept.
+// Leases holds the content of lease files. Only the last lease of each address is kept.
 type Leases struct {
-	Report importer.Report
+	Report Report
+	InDNS  int // the number of rows for which Kea wrote a name to the DNS
 	byAddr leaseSet
 	first  leaseSet // the leases of the other server of a pair, which were read earlier
 	now    int64    // the time at which leases are checked for expiry
-	rows   int
-	dns    int
 }
 
 // Another declares that the following leases come from the other server of a pair. If both servers have a
@@ -138,7 +106,7 @@ func (s *Leases) Another(now int64) {
 	slices.SortFunc(lost, byUnit)
 	for _, l := range lost {
 		winner, _ := s.first.get(l.unit())
-		s.say(&l, importer.Changed, fmt.Sprintf("the two servers have given the address to different clients: %s "+
+		s.say(&l, Changed, fmt.Sprintf("the two servers have given the address to different clients: %s "+
 			"was served last and keeps it, and %s loses it at its next renewal", winner.who(), l.who()),
 			"restart the DHCP client that loses the address")
 	}
@@ -200,7 +168,7 @@ func (s *Leases) merged(conflict func(Lease)) *leaseSet {
 	return out
 }
 
-// Add adds a lease from a server other than Kea. It replaces any earlier lease for the same address.
+// Add adds a lease. It replaces any earlier lease for the same address.
 func (s *Leases) Add(l Lease) {
 	s.byAddr.put(l)
 }
@@ -216,16 +184,19 @@ func (s *Leases) Remove(a netip.Addr, bits uint8) { s.byAddr.remove(addrOrPrefix
 
 // Leave reports a lease that cannot be imported.
 func (s *Leases) Leave(l Lease, why error) {
-	s.say(&l, importer.Omitted, why.Error(),
+	s.say(&l, Omitted, why.Error(),
 		"a client may still be using the address: exclude the address until you know that it is free")
 }
 
-func (s *Leases) say(l *Lease, v importer.Verdict, why, todo string) {
+// Changed reports how a lease differs from its record in the file.
+func (s *Leases) Changed(l *Lease, how string) { s.say(l, Changed, how, "") }
+
+func (s *Leases) say(l *Lease, v Verdict, why, todo string) {
 	element := "lease"
 	if l.Addr.IsValid() {
 		element += " " + l.Unit()
 	}
-	s.Report.Entries = append(s.Report.Entries, importer.Entry{
+	s.Report.Entries = append(s.Report.Entries, Entry{
 		File: l.File, Line: l.Line, Column: 1, Element: element, Verdict: v, Why: why, Todo: todo,
 	})
 }
@@ -241,12 +212,6 @@ func (s *Leases) All() []Lease {
 	return out
 }
 
-// Rows returns the number of rows read.
-func (s *Leases) Rows() int { return s.rows }
-
-// InDNS returns the number of rows for which Kea wrote a name to the DNS.
-func (s *Leases) InDNS() int { return s.dns }
-
 // LastHeard returns when a client was last served, in seconds since 1970, or 0 if there are no leases. The
 // time is in the future only if the clocks of the two hosts differ.
 func (s *Leases) LastHeard() int64 {
@@ -255,4 +220,50 @@ func (s *Leases) LastHeard() int64 {
 		last = max(last, l.Heard())
 	}
 	return last
+}
+
+// leaseSet holds one lease per address or prefix, in the order of the file. Reading a million leases in the
+// order of a map would miss the processor's cache each time, and so would the garbage collector.
+type leaseSet struct {
+	rows  []*Lease // nil for a removed lease
+	index map[unitKey]int
+}
+
+// unitKey is an addrOrPrefix without a pointer, so that the garbage collector skips the index.
+type unitKey struct {
+	octets       [16]byte
+	bitLen, bits uint8
+}
+
+func (u addrOrPrefix) key() unitKey { return unitKey{u.addr.As16(), uint8(u.addr.BitLen()), u.bits} }
+
+func (s *leaseSet) get(u addrOrPrefix) (Lease, bool) {
+	if i, ok := s.index[u.key()]; ok && s.rows[i] != nil {
+		return *s.rows[i], true
+	}
+	return Lease{}, false
+}
+
+func (s *leaseSet) put(l Lease) {
+	key := l.unit().key()
+	if i, ok := s.index[key]; ok {
+		s.rows[i] = &l
+		return
+	}
+	if s.index == nil {
+		s.index = make(map[unitKey]int)
+	}
+	s.index[key] = len(s.rows)
+	s.rows = append(s.rows, &l)
+}
+
+func (s *leaseSet) remove(u addrOrPrefix) {
+	if i, ok := s.index[u.key()]; ok {
+		s.rows[i] = nil
+	}
+}
+
+// all returns a new list of the leases. The caller must not modify the leases.
+func (s *leaseSet) all() []*Lease {
+	return slices.DeleteFunc(slices.Clone(s.rows), func(l *Lease) bool { return l == nil })
 }
