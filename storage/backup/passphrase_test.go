@@ -39,6 +39,8 @@ func TestUnlock_ReadingsOfAllReleases(t *testing.T) {
 		"random bytes":              {"\x9c\xe1\r\x80\xfa\n\x11", "\x9c\xe1\r\x80\xfa", "\x9c\xe1"},
 		"a carriage return at once": {"\r\xe1\x80", "\r\xe1\x80", "\r\xe1\x80"},
 		"UTF-16":                    {"\xff\xfea\x00b\x00\r\x00\n\x00", "ab", "\xff\xfea\x00b\x00\r\x00"},
+		"UTF-16 without a mark":     {"a\x00b\x00\n\x00", "ab", "a\x00b\x00"},
+		"random bytes like UTF-16":  {"\x00a\xdc\x01\xdc\x02", "a\ufffd\ufffd", "\x00a\xdc\x01\xdc\x02"},
 		"text with a return":        {"ab\rcd\n", "ab", "ab\rcd"},
 		"a byte-order mark":         {"\ufeffab\r\n", "ab", "\ufeffab"},
 	} {

@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -206,7 +205,11 @@ func (a *Archive) unlock(keys Keys) ([]age.Identity, error) {
 		if err != nil {
 			return nil, fmt.Errorf("identity: %w", err)
 		}
-		ids, err := age.ParseIdentities(strings.NewReader(textfile.Lenient(b)))
+		text, err := textfile.Lenient(b)
+		if err != nil {
+			return nil, fmt.Errorf("identity %s: %w", keys.Identity, err)
+		}
+		ids, err := age.ParseIdentities(strings.NewReader(text))
 		if err != nil {
 			return nil, fmt.Errorf("identity %s: %w", keys.Identity, err)
 		}
@@ -223,36 +226,4 @@ func (a *Archive) unlock(keys Keys) ([]age.Identity, error) {
 		}
 	}
 	return nil, fmt.Errorf("passphrase %s: %w", keys.Passphrase, err)
-}
-
-// ReadPassphrase returns the first line of a file.
-func ReadPassphrase(file string) (string, error) {
-	readings, err := passphrasesIn(file)
-	if err != nil {
-		return "", err
-	}
-	return readings[0], nil
-}
-
-// passphrasesIn returns the first line of a file in each way that any release has read it: as decoded text,
-// and as the bytes before the first line feed. The first reading is used for new backups. If the file is not
-// text, the bytes come first, because a carriage return among random bytes would shorten the passphrase.
-func passphrasesIn(file string) ([]string, error) {
-	b, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("passphrase: %w", err)
-	}
-	decoded, _, _ := strings.Cut(textfile.Lenient(b), "\n")
-	raw, _, _ := strings.Cut(string(b), "\n")
-	readings := []string{decoded, strings.TrimSuffix(raw, "\r")}
-	if _, err := textfile.Decode(b); err != nil {
-		slices.Reverse(readings)
-	} else if decoded == "" { // A byte-order mark alone is not a passphrase.
-		readings = nil
-	}
-	readings = slices.DeleteFunc(slices.Compact(readings), func(s string) bool { return s == "" })
-	if len(readings) == 0 {
-		return nil, fmt.Errorf("passphrase %s: its first line is empty", file)
-	}
-	return readings, nil
 }
