@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/humanize"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -18,11 +19,7 @@ func DescribeWait(now, end lease.Instant) string {
 	if end == lease.Never {
 		return "until you end the recovery"
 	}
-	minutes := (int64(now.Until(end)) + 59) / 60
-	if minutes < 60 {
-		return fmt.Sprintf("for %dm", minutes)
-	}
-	return fmt.Sprintf("for %dh%dm", minutes/60, minutes%60)
+	return "for " + humanize.WaitInMinutes(int64(now.Until(end)))
 }
 
 // DescribeLeaseTime names the setting that gives clients that lease time for an address of p, without a

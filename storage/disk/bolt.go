@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 	"go.etcd.io/bbolt"
+
+	"port67/internal/atomicfile"
 )
 
 // buckets is the content of a small bbolt database, by bucket and key.
@@ -166,7 +168,7 @@ func writeBolt(path string, all buckets) error {
 	if err := os.Rename(temp, path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
 // readList returns the list of segments of the log in dir, or nil if the list is damaged, and the other

@@ -27,6 +27,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"port67/internal/atomicfile"
 )
 
 const (
@@ -367,7 +369,7 @@ func (f *Folder) made(name string) {
 // Seal completes the folder as the folder of a node. Everything written so far is durable when it returns.
 func (f *Folder) Seal() error {
 	for _, dir := range f.fresh.folders {
-		if err := syncDir(filepath.Dir(dir)); err != nil {
+		if err := atomicfile.SyncDir(filepath.Dir(dir)); err != nil {
 			return fmt.Errorf("data folder %s: %w", f.dir, err)
 		}
 	}
@@ -418,16 +420,7 @@ func (f *Folder) Dir() string { return f.dir }
 // Path returns the path of the named file in the folder.
 func (f *Folder) Path(name string) string { return filepath.Join(f.dir, name) }
 
-func (f *Folder) sync() error { return syncDir(f.dir) }
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
-}
+func (f *Folder) sync() error { return atomicfile.SyncDir(f.dir) }
 
 func writeSynced(file *os.File, content []byte) error {
 	_, err := file.Write(content)

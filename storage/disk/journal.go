@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"port67/internal/atomicfile"
 	"port67/internal/outputhealth"
 )
 
@@ -388,7 +389,7 @@ func (j *Journal) begin() error {
 	}
 	j.file, j.size = file, 0
 	j.segments = append(j.segments, Segment{path: path, seq: seq})
-	return syncDir(j.dir)
+	return atomicfile.SyncDir(j.dir)
 }
 
 // Segments returns the segments on the disk, newest first. Buffered frames are visible only after Flush.

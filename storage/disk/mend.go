@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
+
+	"port67/internal/atomicfile"
 )
 
 const (
@@ -150,7 +152,7 @@ func (f *Folder) setAside(name string) error {
 	if err := os.Rename(f.Path(name), to); err != nil {
 		return err
 	}
-	return errors.Join(syncDir(filepath.Dir(to)), f.sync())
+	return errors.Join(atomicfile.SyncDir(filepath.Dir(to)), f.sync())
 }
 
 // copyTo copies the newest consecutive entries of the log in dir to another log.

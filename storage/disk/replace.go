@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"port67/internal/atomicfile"
 )
 
 // These names are used to hand a folder over to a new node. The new node's small files are collected in
@@ -72,7 +74,7 @@ func (f *Folder) finishReplace(before func() error) error {
 	for _, name := range names[1:] {
 		steps = append(steps, func() error { return f.move(name, names[0]+"/"+name) })
 	}
-	steps = append(steps, func() error { return syncDir(f.Path(names[0])) }, f.sync)
+	steps = append(steps, func() error { return atomicfile.SyncDir(f.Path(names[0])) }, f.sync)
 	entries, err := os.ReadDir(f.Path(nextDir))
 	if err != nil {
 		return fmt.Errorf("data folder %s: %w", f.dir, err)

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+
+	"port67/internal/atomicfile"
 )
 
 // ReadFile reads one of the small files.
@@ -21,19 +23,7 @@ func (f *Folder) ReadFile(name string) ([]byte, error) {
 // WriteFile returns.
 func (f *Folder) WriteFile(name string, content []byte) error {
 	f.made(name)
-	temp, err := os.CreateTemp(f.dir, name+".new-*")
-	if err != nil {
-		return fmt.Errorf("data folder: %w", err)
-	}
-	err = writeSynced(temp, content)
-	if err == nil {
-		err = os.Rename(temp.Name(), f.Path(name))
-	}
-	if err == nil {
-		err = f.sync()
-	}
-	if err != nil {
-		_ = os.Remove(temp.Name())
+	if err := atomicfile.Write(f.Path(name), content, atomicfile.Options{Concurrent: true}); err != nil {
 		return fmt.Errorf("data folder: %s: %w", name, err)
 	}
 	return nil

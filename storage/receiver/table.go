@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+
+	"port67/internal/humanize"
 )
 
 const (
@@ -82,7 +84,7 @@ func (t *Table) Note(r Receiver) {
 	t.Receivers[i] = r
 }
 
-func short(s string) string { return strings.ToValidUTF8(s[:min(len(s), textMax)], "") }
+func short(s string) string { return humanize.Truncate(s, textMax) }
 
 // Resume resumes the delivery to a stopped receiver, from the position where it stopped. It returns false if
 // there is no such receiver.

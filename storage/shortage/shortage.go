@@ -303,16 +303,10 @@ func (s *Shortage) until(at lease.Instant) string {
 
 // Span formats a duration for people. From two minutes on, it rounds up to minutes or hours.
 func Span(d lease.Seconds) string {
-	switch minutes := (uint64(d) + 59) / 60; {
-	case d == lease.Infinite || d < 120:
+	if d == lease.Infinite || d < 120 {
 		return config.FormatSeconds(d)
-	case minutes < 120:
-		return fmt.Sprintf("%dm", minutes)
-	case minutes%60 == 0 || minutes >= 48*60:
-		return fmt.Sprintf("%dh", (minutes+59)/60)
-	default:
-		return fmt.Sprintf("%dh%dm", minutes/60, minutes%60)
 	}
+	return humanize.WaitInMinutesOrHours(int64(d))
 }
 
 // Remedy returns what to do about the shortage. It advises a larger pool only if at least half of the

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/humanize"
 	"port67/storage/internal/tree"
 )
 
@@ -170,7 +171,7 @@ func (m *ZoneStates) NoteTrouble(t Trouble) {
 	i, there := slices.BinarySearchFunc(m.Troubles, t.Zone, func(t Trouble, zone string) int {
 		return strings.Compare(t.Zone, zone)
 	})
-	t.Why = strings.ToValidUTF8(t.Why[:min(len(t.Why), whyLenMax)], "")
+	t.Why = humanize.Truncate(t.Why, whyLenMax)
 	switch {
 	case t.Why == "" && there:
 		m.Troubles = slices.Delete(slices.Clone(m.Troubles), i, i+1)
