@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"port67/internal/atomicfile"
 )
 
 const (
@@ -205,16 +207,7 @@ func (f *files) finish(t, now time.Time) error {
 		return err
 	}
 	f.size, f.day, f.end = 0, t.Format(time.DateOnly), t
-	return errors.Join(f.syncDir(), f.expire(now))
-}
-
-func (f *files) syncDir() error {
-	dir, err := os.Open(f.dir)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
+	return errors.Join(atomicfile.SyncDir(f.dir), f.expire(now))
 }
 
 // expire removes finished files that are older than the retention period, including compressed ones.
