@@ -11,9 +11,9 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
-	"port67/server/admin/api"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage"
@@ -254,7 +254,7 @@ func UnservedClientsOf(list []unservedReport) (out []*adminv1.UnservedClients) {
 	for i := range list {
 		r := &list[i]
 		age := max(time.Since(r.Last.Time), 0)
-		when := api.FormatAge(age) + " ago"
+		when := humanize.DurationInOneUnit(age) + " ago"
 		reason, remedy := r.about(&r.Last)
 		u := &adminv1.UnservedClients{
 			Outcome: r.Outcome.String(), Link: r.Link, Client: r.Last.Client, Age: durationpb.New(age),

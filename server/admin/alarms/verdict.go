@@ -7,7 +7,6 @@ import (
 
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/api"
 	"port67/server/diag/delivery"
 	"port67/storage/membership"
 )
@@ -42,9 +41,9 @@ func confirmation(at time.Time) string {
 	case at.IsZero():
 		return "no new client has got an address yet"
 	case age > delivery.Memory*time.Millisecond:
-		return "no new client is known to have got an address for " + api.FormatAge(age)
+		return "no new client is known to have got an address for " + humanize.DurationInOneUnit(age)
 	}
-	return "a new client got an address " + api.FormatAge(age) + " ago"
+	return "a new client got an address " + humanize.DurationInOneUnit(age) + " ago"
 }
 
 // MarginWith completes the description of the quorum with the failures that clients would notice.

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
@@ -53,7 +54,8 @@ func (m *LastMessage) Describe(conf *config.Compiled) *adminv1.LastMessage {
 	if label != "" {
 		way += " (" + label + ")"
 	}
-	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", FormatAge(time.Since(m.Time)), way, m.DescribeOutcome())
+	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", humanize.DurationInOneUnit(time.Since(m.Time)), way,
+		m.DescribeOutcome())
 	return out
 }
 
@@ -112,20 +114,6 @@ func (m *LastMessage) Subnet(conf *config.Compiled) *config.CompiledSubnet {
 		return link.Subnets[0].Home()
 	}
 	return nil
-}
-
-// FormatAge returns a duration in one unit, rounded down.
-func FormatAge(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%d s", max(0, d/time.Second))
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	case d < 2*day:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	}
-	return fmt.Sprintf("%d days", d/day)
 }
 
 // DescribeOutcome returns the outcome of m in a few words.

@@ -116,7 +116,7 @@ func (p *State) remembered(revision uint64) base {
 
 // sourceOf returns the text of a revision as its author wrote it.
 func sourceOf(h *storage.Revision) string {
-	source, _, _ := configfile.CutHeading(textfile.Legible(h.Source)) // Earlier releases stored any bytes.
+	source, _, _ := configfile.CutHeading(textfile.LegibleLatin1(h.Source)) // Early releases stored any bytes.
 	return source
 }
 

@@ -14,7 +14,6 @@ import (
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
-	"port67/server/admin/api"
 	"port67/server/boot"
 	"port67/storage"
 	"port67/storage/config"
@@ -88,7 +87,7 @@ func bootSteps(fetches []*adminv1.BootFetch) (told []*adminv1.BootStep) {
 		if i+1 < len(fetches) && sentence(f, "") == sentence(fetches[i+1], "") {
 			continue // Firmware repeats a request that fails.
 		}
-		step := &adminv1.BootStep{Text: sentence(f, api.FormatAge(age)+" ago"), Result: f.GetResult()}
+		step := &adminv1.BootStep{Text: sentence(f, humanize.DurationInOneUnit(age)+" ago"), Result: f.GetResult()}
 		told = slices.Insert(told, 0, step)
 	}
 	return told

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"hash/crc32"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/atomicfile"
 	"port67/internal/outputhealth"
 )
 
@@ -98,7 +98,7 @@ func (s *Store) save(all bool) error {
 	if whole {
 		f.room, err = len(b)+growthMax, replace(s.Path, b)
 	} else {
-		f.room, err = f.room-len(b), write(s.Path, os.O_APPEND, b)
+		f.room, err = f.room-len(b), appendSynced(s.Path, b)
 	}
 	if f.health.End(err) {
 		s.Log.Warn("the history of alarms cannot be saved; leases are not affected", "error", err)
@@ -117,23 +117,15 @@ func (s *Store) Err() error { return s.file.health.Err() }
 
 // replace gives the file a new content, so that a crash leaves either the old content or the new.
 func replace(path string, b []byte) error {
-	next := path + ".new"
-	if err := write(next, os.O_CREATE|os.O_TRUNC, b); err != nil {
-		_ = os.Remove(next) // It would take space from the log.
-		return err
-	}
-	if err := os.Rename(next, path); err != nil {
-		return err
-	}
-	folder, err := os.Open(filepath.Dir(path))
+	err := atomicfile.Write(path, b, atomicfile.Options{})
 	if err != nil {
-		return err
+		_ = os.Remove(path + atomicfile.TempSuffix) // It may be a leftover that cannot be opened.
 	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return err
 }
 
-func write(path string, flags int, b []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|flags, 0o600)
+func appendSynced(path string, b []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
@@ -154,8 +155,5 @@ func withComment(subject, comment string) string {
 	if comment == "" {
 		return subject
 	}
-	if len(subject) > commentedLen {
-		subject = strings.ToValidUTF8(subject[:commentedLen], "") + "…"
-	}
-	return subject + " (" + comment + ")"
+	return humanize.Abbreviate(subject, commentedLen) + " (" + comment + ")"
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/auditvalues"
 	"port67/server/admin/reservationapi"
@@ -77,7 +78,7 @@ func shortened(name string) string {
 	if len(name) <= namedLen {
 		return name
 	}
-	return strings.ToValidUTF8(name[:namedLen-len("…")], "") + "…"
+	return humanize.Abbreviate(name, namedLen-len("…"))
 }
 
 // recordSubject names the record that a change affects, and the fields that change.

@@ -285,8 +285,7 @@ const remarkMark = "note: "
 
 // oneLine returns text from outside as one line of at most that many bytes.
 func oneLine(words string, most int) string {
-	return devicetable.Clean(strings.Join(strings.Fields(strings.ToValidUTF8(words[:min(len(words), most)],
-		"")), " "))
+	return devicetable.Clean(strings.Join(strings.Fields(humanize.Truncate(words, most)), " "))
 }
 
 func (p *sheetPlan) whyUnclear() string {

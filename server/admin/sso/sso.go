@@ -273,12 +273,16 @@ func (p *Provider) oauthConfig(ctx context.Context) (*oauth2.Config, *oidc.Provi
 		}
 		p.known.Store(known)
 	}
-	secret, err := os.ReadFile(p.opt.SecretFile)
+	file, err := os.ReadFile(p.opt.SecretFile)
 	if err != nil {
 		return nil, nil, fmt.Errorf("secret for %s: %w", p.host(), err)
 	}
+	secret, err := textfile.Lenient(file)
+	if err != nil {
+		return nil, nil, fmt.Errorf("secret for %s: %s: %w", p.host(), p.opt.SecretFile, err)
+	}
 	return &oauth2.Config{
-		ClientID: p.opt.ClientID, ClientSecret: textfile.Trim(textfile.Lenient(secret)), Endpoint: known.Endpoint(),
+		ClientID: p.opt.ClientID, ClientSecret: textfile.Trim(secret), Endpoint: known.Endpoint(),
 		RedirectURL: p.opt.URL + "/sign-in/done", Scopes: append([]string{oidc.ScopeOpenID}, p.opt.Scopes...),
 	}, known, nil
 }
