@@ -32,7 +32,7 @@ func chatBody(format config.WebhookFormat, events []*adminv1.Event) ([]byte, err
 			fitting := min(max(strings.Count(text[:most+1], "\n"), 1), len(events)-1)
 			return nil, &Trouble{Text: "too many events for one chat message", Refused: true, fitting: fitting}
 		}
-		text = strings.ToValidUTF8(text[:most], "") + "…"
+		text = humanize.Abbreviate(text, most)
 	}
 	type object = map[string]any
 	block := "```\n" + text + "\n```" // Outside a code block, chats turn parts of addresses (:ab:) into emoji.

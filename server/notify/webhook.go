@@ -148,7 +148,7 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 	}
 	t := &Trouble{Text: fmt.Sprintf("%s answers %s", host, resp.Status), After: retryAfter(resp, now)}
 	if words := strings.Join(strings.Fields(strings.ToValidUTF8(string(said), "")), " "); words != "" {
-		t.Text += ": " + strings.ToValidUTF8(words[:min(len(words), quotedMax)], "")
+		t.Text += ": " + humanize.Truncate(words, quotedMax)
 	}
 	switch code := resp.StatusCode; {
 	case code/100 == 3:

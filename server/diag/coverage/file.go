@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"port67/internal/atomicfile"
 )
 
 const (
@@ -77,10 +79,7 @@ func (c *Collector) Err() error { return c.health.Err() }
 
 func (c *Collector) write(b []byte) {
 	c.health.Begin()
-	err := os.WriteFile(c.Path+".new", b, 0o600)
-	if err == nil {
-		err = os.Rename(c.Path+".new", c.Path)
-	}
+	err := atomicfile.Write(c.Path, b, atomicfile.Options{NoSync: true})
 	if c.health.End(err) {
 		c.Log.Info("the list of relay agents cannot be saved; leases are not affected", "error", err)
 	}

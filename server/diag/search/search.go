@@ -119,7 +119,7 @@ func Legible(name string) string {
 			return -1
 		}
 		return utf8.RuneError
-	}, norm.NFC.String(textfile.Legible(name)))
+	}, norm.NFC.String(textfile.LegibleLatin1(name)))
 }
 
 const (
