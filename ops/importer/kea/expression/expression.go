@@ -1,7 +1,7 @@
 // Package expression translates the tests of Kea's client classes into our expression language.
 //
-// expression.go parses a test, and say.go translates it. function.go translates functions, packet6.go
-// translates the fields of DHCPv6 messages, and literal.go formats string and byte literals.
+// expression.go parses a test, and say.go translates it. packet6.go translates the fields of DHCPv6 messages,
+// and literal.go formats string and byte literals.
 //
 // This package is a codec.
 package expression
