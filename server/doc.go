@@ -15,32 +15,32 @@
 //
 // Read serve4.go first, then dhcp4/decision.go and dhcp4/decide.go.
 //
-//	serve4.go               the steps from a DHCPv4 datagram to its reply
-//	serve6.go               the same for DHCPv6, with package dhcp6
-//	steps.go                the steps that both protocols share
-//	diagnosis.go            the record of an exchange, and the observers that get it at the end
-//	server.go               the Server type and the interfaces that it depends on
-//	standby.go              messages that another node should answer, held without a full parse
-//	classes.go              the expressions of classes, compiled once for a configuration
-//	classes6.go             the parts of a DHCPv6 message that classes read
-//	probes.go               probes for addresses that are already in use
-//	limits.go               messages that are dropped because their senders send too much
-//	claims.go               clients that boot and take their DNS name back
-//	clones.go               machines that send the same client identifier
-//	foreign.go              detection of foreign DHCP servers
-//	noquorum.go             reservations that are served without a quorum
-//	elsewhere.go            signs that other members serve while this node has no quorum
-//	override.go             the server identifiers that relay agents have chosen for the cluster
-//	omitted.go              options that did not fit into replies
-//	waiting.go              views of the devices without an address (server/diag/waiting)
-//	recovery.go             the outcome for pools that are closed after a restore
-//	broadcasts.go           the relay agents and links from which this node receives broadcasts
-//	report.go               reporting of outcomes to the observer and the log
-//	remember.go             recording of each client's last message (package lastseen)
-//	explain.go              dry runs of a message (package explanation has the wording)
-//	forcerenew.go           DHCPFORCERENEW, which makes clients renew at once
-//	leasequery4.go          leasequery over UDP and TCP
-//	serverarp.go            RARP, which has no lease and therefore fewer steps
+//	serve4.go       the steps from a DHCPv4 datagram to its reply
+//	serve6.go       the same for DHCPv6, with package dhcp6
+//	steps.go        the steps that both protocols share
+//	diagnosis.go    the record of an exchange, and the observers that get it at the end
+//	server.go       the Server type and the interfaces that it depends on
+//	standby.go      messages that another node should answer, held without a full parse
+//	classes.go      the expressions of classes, compiled once for a configuration
+//	classes6.go     the parts of a DHCPv6 message that classes read
+//	probes.go       probes for addresses that are already in use
+//	limits.go       messages that are dropped because their senders send too much
+//	claims.go       clients that boot and take their DNS name back
+//	clones.go       machines that send the same client identifier
+//	foreign.go      detection of foreign DHCP servers
+//	noquorum.go     reservations that are served without a quorum
+//	elsewhere.go    signs that other members serve while this node has no quorum
+//	override.go     the server identifiers that relay agents have chosen for the cluster
+//	omitted.go      options that did not fit into replies
+//	waiting.go      views of the devices without an address (server/diag/waiting)
+//	recovery.go     the outcome for pools that are closed after a restore
+//	broadcasts.go   the relay agents and links from which this node receives broadcasts
+//	report.go       reporting of outcomes to the observer and the log
+//	remember.go     recording of each client's last message (package lastseen)
+//	explain.go      dry runs of a message (package explanation has the wording)
+//	forcerenew.go   DHCPFORCERENEW, which makes clients renew at once
+//	leasequery4.go  leasequery over UDP and TCP
+//	serverarp.go    RARP, which has no lease and therefore fewer steps
 //
 // This package is a spine.
 package server

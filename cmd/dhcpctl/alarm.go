@@ -13,6 +13,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 )
@@ -105,7 +106,7 @@ func devicesOf(a *adminv1.Alarm) string {
 
 func alarmAge(a *adminv1.Alarm) string {
 	age := a.GetAge().AsDuration()
-	text := output.RoughSpan(age)
+	text := humanize.DurationInTwoUnits(age)
 	if age < time.Minute {
 		text = age.Truncate(time.Second).String()
 	}
@@ -169,7 +170,7 @@ func printAlarmHistory(inv *invocation.Invocation, all *adminv1.ListAlarmHistory
 	}}
 	for _, e := range all.GetEntries() {
 		a, ended, lasted := e.GetAlarm(), "active",
-			output.ShortSpan(e.GetDuration().AsDuration().Round(time.Second))
+			humanize.Duration(e.GetDuration().AsDuration().Round(time.Second))
 		if e.GetEndTime() != nil {
 			ended = output.Clock(e.GetEndTime())
 		}

@@ -276,8 +276,12 @@ func readRecords(name string) ([]*adminv1.AuditRecord, error) {
 	if err != nil {
 		return nil, err
 	}
+	text, err := textfile.Lenient(b) // PowerShell saves the output of ssh as UTF-16.
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	var records []*adminv1.AuditRecord
-	for line := range strings.Lines(textfile.Lenient(b)) { // PowerShell saves the output of ssh as UTF-16.
+	for line := range strings.Lines(text) {
 		var m adminv1.AuditRecord
 		if err := protojson.Unmarshal([]byte(line), &m); err != nil {
 			return nil, fmt.Errorf("%s:%d: not a record written by dhcpctl audit export: %w", name,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +24,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/atomicfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/backup"
@@ -237,7 +239,11 @@ func fetchBackup(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Crea
 	if err != nil {
 		return "", nil, err
 	}
-	return name, a, syncFolder(dir)
+	err = atomicfile.SyncDir(dir)
+	if errors.Is(err, fs.ErrPermission) { // A drop folder cannot be read.
+		err = nil
+	}
+	return name, a, err
 }
 
 // receiveBackup writes the backup that a node sends, and shows the progress on a terminal.

@@ -12,6 +12,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
 )
@@ -167,7 +168,7 @@ on that node. Keep the token secret: anybody who has it can add a node to the cl
 				return err
 			}
 			if inv.DryRun {
-				return inv.Report(resp, "a token valid for %s", output.ShortSpan(valid))
+				return inv.Report(resp, "a token valid for %s", humanize.Duration(valid))
 			}
 			return inv.Show(resp, func(bool) error {
 				address := "ADDRESS"
@@ -290,7 +291,7 @@ node. Reconnect that node or switch it off, and do not repeat the command.`,
 			if err != nil {
 				return err
 			}
-			err = inv.Confirm(c, "Move cluster time forward by %s? %s will expire at once.", output.ShortSpan(by),
+			err = inv.Confirm(c, "Move cluster time forward by %s? %s will expire at once.", humanize.Duration(by),
 				output.Count(resp.GetExpiredLeases(), "bound lease"))
 			if err != nil {
 				return err
@@ -303,7 +304,7 @@ node. Reconnect that node or switch it off, and do not repeat the command.`,
 					return err
 				}
 			}
-			return inv.Report(resp, "cluster time moved forward by %s; %s expired", output.ShortSpan(by),
+			return inv.Report(resp, "cluster time moved forward by %s; %s expired", humanize.Duration(by),
 				output.Count(resp.GetExpiredLeases(), "bound lease"))
 		},
 	})

@@ -14,6 +14,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -412,9 +413,9 @@ func deviceTable(inv *invocation.Invocation, all *adminv1.ListDevicesResponse, w
 // ago formats the age of an event.
 func ago(d time.Duration) string {
 	if d < time.Minute {
-		return output.ShortSpan(max(0, d).Truncate(time.Second)) + " ago"
+		return humanize.Duration(max(0, d).Truncate(time.Second)) + " ago"
 	}
-	return output.RoughSpan(d) + " ago"
+	return humanize.DurationInTwoUnits(d) + " ago"
 }
 
 // deviceReserve returns the command that reserves and labels several devices.

@@ -171,12 +171,16 @@ func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 	if err != nil {
 		return err
 	}
+	text, err := textfile.Lenient(file)
+	if err != nil {
+		return fmt.Errorf("packet %s: %w", d.file, err)
+	}
 	digits := strings.Map(func(r rune) rune {
 		if r == ':' || r == '-' || unicode.IsSpace(r) {
 			return -1
 		}
 		return r
-	}, textfile.Lenient(file))
+	}, text)
 	d.Packet, err = hex.DecodeString(digits)
 	if err != nil || len(d.Packet) == 0 {
 		return fmt.Errorf("packet %s: the file must contain the UDP payload of the message in hex digits, "+

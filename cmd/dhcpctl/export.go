@@ -16,6 +16,7 @@ import (
 	"port67/cmd/internal/cli"
 	"port67/internal/apijson"
 	"port67/internal/csvfile"
+	"port67/ops/importer"
 	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp/classify"
@@ -203,13 +204,13 @@ func writeExport(inv *invocation.Invocation, name string, leases []*adminv1.Leas
 
 // keaLease converts a lease to Kea's form, and returns false if Kea cannot use it. The lifetime runs from the
 // client's last message to the end of the booking, so that Kea keeps the address for the whole booking.
-func keaLease(l *adminv1.Lease, ids map[string]uint32) (*kea.Lease, bool) {
+func keaLease(l *adminv1.Lease, ids map[string]uint32) (*importer.Lease, bool) {
 	a, err := netip.ParseAddr(l.GetAddress())
 	id, numbered := ids[l.GetSubnet()]
 	if err != nil || !a.Is4() || !numbered {
 		return nil, false
 	}
-	out := &kea.Lease{
+	out := &importer.Lease{
 		Addr: a, SubnetID: id, Hostname: l.GetHostname(), RelayInfo: l.GetRelayAgentInfo(),
 		Expire: l.GetBookedTime().GetSeconds(),
 	}

@@ -10,6 +10,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -104,7 +105,7 @@ func nodeSeen(n *adminv1.Node) string {
 	case seen <= 0:
 		return "never"
 	}
-	return output.ShortSpan(seen.Truncate(time.Second)) + " ago"
+	return humanize.Duration(seen.Truncate(time.Second)) + " ago"
 }
 
 // enumWord turns NODE_ROLE_LEADER into leader.

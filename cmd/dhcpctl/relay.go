@@ -11,6 +11,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 )
@@ -93,7 +94,7 @@ func relayTable(inv *invocation.Invocation, relays []*adminv1.Relay, wide bool) 
 			nodes = append(nodes, name+"?")
 		}
 		if r.GetLastMessage() != nil {
-			last = output.ShortSpan(r.GetLastMessage().AsDuration().Truncate(time.Second)) + " ago"
+			last = humanize.Duration(r.GetLastMessage().AsDuration().Truncate(time.Second)) + " ago"
 		}
 		if r.GetProblem() != "" {
 			problem = r.GetProblem() + "; " + r.GetRemedy()

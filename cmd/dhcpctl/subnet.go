@@ -14,6 +14,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
 	"port67/storage/config"
@@ -191,7 +192,7 @@ func forecast(f *adminv1.Forecast) string {
 	case adminv1.Trend_TREND_STEADY:
 		return "steady"
 	case adminv1.Trend_TREND_FILLING:
-		return "full in about " + output.RoughSpan(f.GetFullIn().AsDuration())
+		return "full in about " + humanize.DurationInTwoUnits(f.GetFullIn().AsDuration())
 	}
 	return output.None
 }
@@ -201,7 +202,7 @@ func observed(f *adminv1.Forecast) string {
 	if f.GetObserved().AsDuration() == 0 {
 		return output.None
 	}
-	return output.RoughSpan(f.GetObserved().AsDuration())
+	return humanize.DurationInTwoUnits(f.GetObserved().AsDuration())
 }
 
 // percent formats the usage in percent. It rounds down, so 100% means full.

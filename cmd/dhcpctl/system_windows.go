@@ -30,6 +30,3 @@ func enableEscapes(f *os.File) {
 		_ = windows.SetConsoleMode(console, mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING)
 	}
 }
-
-// syncFolder does nothing, because Windows refuses to sync a folder.
-func syncFolder(string) error { return nil }

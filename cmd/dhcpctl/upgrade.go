@@ -224,7 +224,7 @@ func awaitSteady(inv *invocation.Invocation, ctx context.Context, c *cobra.Comma
 			return st, nil
 		}
 		if why == "" {
-			why = "the cluster is healthy, but has not yet been stable for " + output.ShortSpan(s.steady)
+			why = "the cluster is healthy, but has not yet been stable for " + humanize.Duration(s.steady)
 		}
 		if why != said {
 			fmt.Fprintln(inv.Err, "waiting:", why)
@@ -562,7 +562,7 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 			"install %[3]s on all nodes, wait until %[1]s runs, and repeat this command", name, err, n.GetVersion())
 	}
 	r.restarting = ""
-	fmt.Fprintf(r.inv.Err, "%s: restarted, runs %s; steady for %s\n", name, version, output.ShortSpan(r.steady))
+	fmt.Fprintf(r.inv.Err, "%s: restarted, runs %s; steady for %s\n", name, version, humanize.Duration(r.steady))
 	return st, r.stillBoots(name, lacked)
 }
 

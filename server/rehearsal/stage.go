@@ -3,17 +3,17 @@
 // finds the differences between two answers, and a Tally groups the differences by cause
 // (design/admin.md#rehearsal).
 //
-//	stage.go               the private node, and its ports
-//	message.go             messages, and how a client starts over
-//	request.go             the messages of clients that do not really send them
-//	future.go              the next renewal and the next start of a client
-//	described.go           the message of a described client, and its answer
-//	configured.go          the configured settings as an answer
-//	answer.go              the neutral form of an answer
-//	compare.go             the differences between two answers
-//	harmless.go            the differences that no client notices
-//	cause.go               why a difference occurs, and the remedy
-//	tally.go               the clients of each difference, and the first line of a report
+//	stage.go       the private node, and its ports
+//	message.go     messages, and how a client starts over
+//	request.go     the messages of clients that do not really send them
+//	future.go      the next renewal and the next start of a client
+//	described.go   the message of a described client, and its answer
+//	configured.go  the configured settings as an answer
+//	answer.go      the neutral form of an answer
+//	compare.go     the differences between two answers
+//	harmless.go    the differences that no client notices
+//	cause.go       why a difference occurs, and the remedy
+//	tally.go       the clients of each difference, and the first line of a report
 //
 // No type of this package is safe for concurrent use.
 //

@@ -145,11 +145,15 @@ func newBearer(file string) bearer {
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.
 func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	token, err := b()
+	file, err := b()
 	if err != nil {
 		return nil, status.Errorf(codes.Unauthenticated, "token: %v", err)
 	}
-	return map[string]string{"authorization": "Bearer " + textfile.Trim(textfile.Lenient(token))}, nil
+	token, err := textfile.Lenient(file)
+	if err != nil {
+		return nil, status.Errorf(codes.Unauthenticated, "token: %v", err)
+	}
+	return map[string]string{"authorization": "Bearer " + textfile.Trim(token)}, nil
 }
 
 // RequireTransportSecurity implements credentials.PerRPCCredentials.
@@ -298,7 +302,14 @@ func (l *Link) unreachable(s *status.Status) string {
 // ReadPEM reads a certificate or key file, even if an editor has saved it in another encoding.
 func ReadPEM(name string) ([]byte, error) {
 	b, err := os.ReadFile(name)
-	return []byte(textfile.Lenient(b)), err
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Lenient(b)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return []byte(text), nil
 }
 
 // Certificate reads the client certificate and its key.

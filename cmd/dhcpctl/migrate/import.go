@@ -60,7 +60,7 @@ type importJob struct {
 	command string // name of the subcommand of import
 	// translate converts a configuration file of the old server. readLeases adds the leases from a lease file.
 	translate  func(name string, src []byte) (*kea.Imported, error)
-	readLeases func(name string, to *kea.Leases) error
+	readLeases func(name string, to *importer.Leases) error
 	host       syncguard.Host // provides the files, folders and names to which the configuration refers
 
 	config, out string
@@ -95,14 +95,14 @@ func (k *importJob) now() int64 {
 }
 
 // readSources returns all configuration files, beginning with the given one, and the files with DUIDs.
-func (k *importJob) readSources(name string, src []byte) (files, duids []kea.File, err error) {
-	all := []kea.File{{Name: name, Text: src}}
+func (k *importJob) readSources(name string, src []byte) (files, duids []importer.File, err error) {
+	all := []importer.File{{Name: name, Text: src}}
 	for _, file := range slices.Concat(k.beside, k.duids) {
 		text, err := k.readInput(file)
 		if err != nil {
 			return nil, nil, err
 		}
-		all = append(all, kea.File{Name: file, Text: text})
+		all = append(all, importer.File{Name: file, Text: text})
 	}
 	n := 1 + len(k.beside)
 	return all[:n:n], all[n:], nil
@@ -238,7 +238,7 @@ func (k *importJob) iscFlags(f *pflag.FlagSet) {
 }
 
 // readISCLeases reads a lease file of dhcpd record by record.
-func readISCLeases(name string, to *kea.Leases) error {
+func readISCLeases(name string, to *importer.Leases) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return err
@@ -264,7 +264,7 @@ func microsoftJob() *importJob {
 	k := new(importJob)
 	*k = importJob{
 		server: "Windows", command: "microsoft",
-		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
+		readLeases: readWholeFile(func(name string, src []byte, to *importer.Leases) error {
 			return microsoft.ReadLeases(name, src, k.now(), to)
 		}),
 		translate: func(name string, src []byte) (*kea.Imported, error) {
@@ -310,7 +310,7 @@ func dnsmasqJob() *importJob {
 	k := new(importJob)
 	*k = importJob{
 		server: "dnsmasq", command: "dnsmasq", host: thisHost(),
-		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
+		readLeases: readWholeFile(func(name string, src []byte, to *importer.Leases) error {
 			return dnsmasq.ReadLeases(name, src, k.now(), to)
 		}),
 		translate: func(name string, src []byte) (*kea.Imported, error) {

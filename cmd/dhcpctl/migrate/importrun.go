@@ -24,6 +24,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	"port67/internal/textfile"
 	"port67/ops/importer"
 	"port67/ops/importer/isc"
@@ -76,7 +77,7 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 	if inv.OwnsProcess {
 		defer debug.SetGCPercent(debug.SetGCPercent(importGarbage))
 	}
-	var leases kea.Leases
+	var leases importer.Leases
 	if err := k.read(&leases); err != nil {
 		return err
 	}
@@ -107,7 +108,7 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 }
 
 // read reads the configuration and the leases.
-func (k *importJob) read(leases *kea.Leases) error {
+func (k *importJob) read(leases *importer.Leases) error {
 	if k.config != "" {
 		if err := k.readConfig(); err != nil {
 			return err
@@ -119,20 +120,20 @@ func (k *importJob) read(leases *kea.Leases) error {
 	k.report.Add(&leases.Report)
 	for _, e := range leases.Report.Entries {
 		if e.Verdict == importer.Omitted {
-			k.report.Had(importer.Lease, importer.Place{File: e.File, Line: e.Line}, false)
+			k.report.Had(importer.LeaseKind, importer.Place{File: e.File, Line: e.Line}, false)
 		}
 	}
 	if ahead := time.Until(time.Unix(leases.LastHeard(), 0)); ahead > clockError {
 		return fmt.Errorf("%s: a client was last served %s in the future: the clock of the host that wrote the "+
 			"file is ahead of this host's clock, so the leases would expire too early or too late; correct this "+
 			"host's clock",
-			strings.Join(k.leases, ", "), output.ShortSpan(ahead.Truncate(time.Second)))
+			strings.Join(k.leases, ", "), humanize.Duration(ahead.Truncate(time.Second)))
 	}
 	return nil
 }
 
 // readLeaseFiles reads the leases of all servers.
-func (k *importJob) readLeaseFiles(leases *kea.Leases) error {
+func (k *importJob) readLeaseFiles(leases *importer.Leases) error {
 	for _, name := range k.leases {
 		if err := k.readLeases(name, leases); err != nil {
 			return err
@@ -217,7 +218,8 @@ func (k *importJob) checkLength() error {
 // wrongServerHint returns a message if the file is the configuration of a different server, with the command
 // to use instead. It returns "" if the file may belong to the server that the user named.
 func (k *importJob) wrongServerHint(file []byte) string {
-	product, command := configfile.Recognize(textfile.Lenient(file))
+	text, _ := textfile.Lenient(file) // The importer reports a file that is not text.
+	product, command := configfile.Recognize(text)
 	if command != "" && command != k.command {
 		return "a configuration of " + product + ": import it with dhcpctl import " + command + " FILE"
 	}
@@ -228,8 +230,9 @@ func (k *importJob) wrongServerHint(file []byte) string {
 }
 
 // readWholeFile returns a readLeases function that reads the whole file into memory.
-func readWholeFile(read func(name string, src []byte, to *kea.Leases) error) func(string, *kea.Leases) error {
-	return func(name string, to *kea.Leases) error {
+func readWholeFile(read func(name string, src []byte, to *importer.Leases) error,
+) func(string, *importer.Leases) error {
+	return func(name string, to *importer.Leases) error {
 		src, err := os.ReadFile(name)
 		if err != nil {
 			return err
@@ -239,14 +242,14 @@ func readWholeFile(read func(name string, src []byte, to *kea.Leases) error) fun
 }
 
 // readMemfile reads Kea's lease file, and the files that Kea's lease file cleanup has left next to it.
-func readMemfile(memfile string, to *kea.Leases) error {
+func readMemfile(memfile string, to *importer.Leases) error {
 	exists := func(name string) bool { _, err := os.Stat(name); return err == nil }
 	for _, name := range kea.LeaseFiles(memfile, exists) {
 		f, err := os.Open(name)
 		if err != nil {
 			return err
 		}
-		err = to.Read(name, f)
+		err = kea.ReadLeases(name, f, to)
 		_ = f.Close() // It was only read.
 		if err != nil {
 			return err
@@ -257,7 +260,7 @@ func readMemfile(memfile string, to *kea.Leases) error {
 
 // applyImport writes the output files, applies the configuration and imports the leases, as the flags
 // request.
-func applyImport(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *kea.Leases) error {
+func applyImport(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *importer.Leases) error {
 	if k.devices != "" && !inv.DryRun {
 		var file strings.Builder
 		if err := devicetable.Write(&file, k.records); err != nil {
@@ -304,14 +307,14 @@ func writeNew(name, text string) error {
 
 // importLeases sends the leases to the cluster in batches of importPage. Refused leases are added to the
 // report. It empties leases.
-func importLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *kea.Leases) error {
+func importLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *importer.Leases) error {
 	conn, err := inv.Dial(c)
 	if err != nil {
 		return err
 	}
 	client := adminv1.NewLeaseServiceClient(conn)
-	all, named := leases.All(), leases.InDNS()
-	*leases = kea.Leases{} // This frees the second copy of all leases.
+	all, named := leases.All(), leases.InDNS
+	*leases = importer.Leases{} // This frees the second copy of all leases.
 	if inv.OwnsProcess {
 		runtime.GC()
 		debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
@@ -347,7 +350,7 @@ func importLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, le
 
 // importCall is a running call that imports a page of leases.
 type importCall struct {
-	page  []kea.Lease
+	page  []importer.Lease
 	ended sync.WaitGroup
 	resp  *adminv1.ImportLeasesResponse
 	err   error
@@ -355,7 +358,7 @@ type importCall struct {
 
 // sendLeases starts the import of a page.
 func sendLeases(inv *invocation.Invocation, c *cobra.Command, client adminv1.LeaseServiceClient,
-	page []kea.Lease) *importCall {
+	page []importer.Lease) *importCall {
 	req := &adminv1.ImportLeasesRequest{ValidateOnly: inv.DryRun}
 	now := time.Now().Unix()
 	for i := range page {
@@ -375,7 +378,7 @@ func (k *importJob) await(call *importCall) error {
 	call.ended.Wait()
 	for i, r := range call.resp.GetResults() {
 		l := &call.page[i]
-		k.report.Had(importer.Lease, importer.Place{File: l.File, Line: l.Line}, r.GetTaken())
+		k.report.Had(importer.LeaseKind, importer.Place{File: l.File, Line: l.Line}, r.GetTaken())
 		if r.GetTaken() {
 			k.takes++
 			continue
@@ -389,7 +392,7 @@ func (k *importJob) await(call *importCall) error {
 }
 
 // importedLease converts a lease to its API form. now is in seconds since 1970.
-func importedLease(l *kea.Lease, now int64) *adminv1.ImportedLease {
+func importedLease(l *importer.Lease, now int64) *adminv1.ImportedLease {
 	out := &adminv1.ImportedLease{
 		Address: l.Unit(), HardwareAddress: config.FormatHardware(l.CHAddr), Hostname: l.Hostname,
 		Declined: l.Declined, RelayAgentInfo: l.RelayInfo,

@@ -21,7 +21,6 @@ import (
 	"port67/ops/capture"
 	"port67/ops/importer"
 	"port67/ops/importer/dnsmasq"
-	"port67/ops/importer/kea"
 	"port67/ops/rehearse"
 	"port67/server/admin/devicetable"
 	"port67/server/dhcp/classify"
@@ -115,7 +114,7 @@ func runRehearsal(inv *invocation.Invocation, c *cobra.Command, j *rehearseJob) 
 	if first != nil {
 		k.at = first.Time
 	}
-	var leases kea.Leases
+	var leases importer.Leases
 	if err := k.readLeaseFiles(&leases); err != nil {
 		return err
 	}
@@ -199,7 +198,11 @@ func (j *rehearseJob) importJob() (*importJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, command := configfile.Recognize(textfile.Lenient(b))
+	text, err := textfile.Lenient(b)
+	if err != nil {
+		return nil, importer.NotText(j.from[0], err)
+	}
+	_, command := configfile.Recognize(text)
 	ofKea, ofISC := keaJob(), iscJob()
 	jobs := []*importJob{ofKea, ofISC, microsoftJob(), dnsmasqJob()}
 	i := slices.IndexFunc(jobs, func(k *importJob) bool { return k.command == command })

@@ -10,6 +10,7 @@ import (
 
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
+	"port67/internal/humanize"
 	"port67/ops/capture"
 	"port67/ops/importer"
 	"port67/ops/rehearse"
@@ -154,7 +155,7 @@ func rehearsalNotes(j *rehearseJob, k *importJob, r *rehearse.Result, leases *im
 		notes[0] = fmt.Sprintf("Compared %s of %s (%s), from %s in %s.",
 			rehearsal.Counted(r.Compared, "answer", "answers"), k.server, output.Join(r.Servers),
 			rehearsal.Counted(r.Messages, "message", "messages"),
-			output.ShortSpan(r.Last.Sub(r.First).Round(time.Second)))
+			humanize.Duration(r.Last.Sub(r.First).Round(time.Second)))
 	}
 	note := func(n int, one, many, rest string) {
 		if n > 0 {

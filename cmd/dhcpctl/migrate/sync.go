@@ -175,7 +175,8 @@ func (j *syncJob) addSite(command string) error {
 		}
 		return fmt.Errorf("%s is invalid, or contradicts %s:%s", j.run.Site, j.run.Files, &lines)
 	}
-	for line := range strings.Lines(textfile.Lenient(site)) {
+	text, _ := textfile.Lenient(site) // The file was decoded above.
+	for line := range strings.Lines(text) {
 		line = textfile.Trim(line)
 		if line != "" && !strings.HasPrefix(line, "#") {
 			j.run.After.SiteHasKeys = true

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -66,32 +66,7 @@ func Span(d *durationpb.Duration) string {
 	if d == nil {
 		return ""
 	}
-	return ShortSpan(d.AsDuration())
-}
-
-// ShortSpan drops the zero parts that time.Duration prints: 1h, not 1h0m0s.
-func ShortSpan(d time.Duration) string {
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = strings.TrimSuffix(s, "0s")
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = strings.TrimSuffix(s, "0m")
-	}
-	return s
-}
-
-// RoughSpan formats a duration with at most two units: 3d4h, 5h20m, 12m.
-func RoughSpan(d time.Duration) string {
-	const day = 24 * time.Hour
-	if d < day {
-		return ShortSpan(d.Truncate(time.Minute))
-	}
-	text := fmt.Sprintf("%dd", d/day)
-	if hours := d % day / time.Hour; hours > 0 {
-		text += fmt.Sprintf("%dh", hours)
-	}
-	return text
+	return humanize.Duration(d.AsDuration())
 }
 
 // SpanOrInfinite formats a duration. It returns "infinite" for nil.
