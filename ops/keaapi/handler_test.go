@@ -51,17 +51,19 @@ func serveBy(t *testing.T, scheme string, level uint32) *node {
 	}
 	authority := admintest.NewAuthority(t)
 	self := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	opt := admin.Options{
-		Cluster: cluster, Socket: filepath.Join(t.TempDir(), "admin.sock"),
-		Other: admin.Port{Key: "kea.listen", Listen: "127.0.0.1:0", TLS: scheme == "https", Answer: keaapi.New},
+	opt := admintest.Answers{
 		Traffic: func() []members.Traffic {
 			return []members.Traffic{
 				{Type: "discover", Outcome: "offered", Messages: 3}, {Type: "request", Outcome: "acknowledged", Messages: 2},
 				{Type: "dhcpv6_solicit", Outcome: "offered", Messages: 1},
 			}
 		},
+	}.Fill(admin.Options{
+		Cluster:  cluster,
+		Socket:   filepath.Join(t.TempDir(), "admin.sock"),
+		Other:    admin.Port{Key: "kea.listen", Listen: "127.0.0.1:0", TLS: scheme == "https", Answer: keaapi.New},
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, authority.Pool(), nil },
-	}
+	})
 	s := admintest.Serve(t, opt)
 	root, err := grpc.NewClient("unix:"+opt.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -147,7 +149,7 @@ func TestPort_InUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	_, err = admin.NewServer(admin.Options{Other: admin.Port{Key: "kea.listen", Listen: l.Addr().String()}})
+	_, err = admintest.NewServer(admin.Options{Other: admin.Port{Key: "kea.listen", Listen: l.Addr().String()}})
 	if err == nil || !strings.Contains(err.Error(), "kea.listen "+l.Addr().String()) {
 		t.Errorf("got %v, want the key and the address", err)
 	}

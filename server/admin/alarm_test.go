@@ -14,8 +14,6 @@ import (
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/alarms"
-	"port67/server/admin/api"
-	"port67/server/admin/localstore"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage"
@@ -76,9 +74,9 @@ func troubledSite(t *testing.T) *relaySite {
 
 func TestListAlarms_Ranked(t *testing.T) {
 	s := troubledSite(t)
-	opt := admin.Options{UnservedClients: s.unservedNow(), Cluster: statusOverride{s.Cluster, func(st *membership.Status) {
+	opt := admintest.Answers{UnservedClients: s.unservedNow()}.For(statusOverride{s.Cluster, func(st *membership.Status) {
 		st.Members[2].Alive, st.Members[2].LastSeen = false, time.Hour
-	}}}
+	}})
 	got := wantRows(t, opt, "CRITICAL Subnet cameras is full (2)", "WARNING Node n3 is not responding",
 		"WARNING One more failure stops new leases", "NOTICE No subnet for the devices behind 10.71.0.1 (1)")
 	if got[0].GetSubnet() != "10.70.0.0/24" || got[1].GetNode() != "n3" || got[3].GetSuggestedPrefix() != "10.71.0.0/24" {
@@ -92,7 +90,7 @@ func TestListAlarms_Ranked(t *testing.T) {
 		s.send(10+n, "10.71.0.1", outcome.UnknownLink)
 	}
 	s.Lose(storage.ErrNoLeader)
-	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()},
+	wantRows(t, admintest.Answers{UnservedClients: s.unservedNow()}.For(s.Cluster),
 		"CRITICAL The quorum is lost", "CRITICAL Subnet cameras is full (2)",
 		"WARNING Node n2 is not responding", "WARNING Node n3 is not responding",
 		"NOTICE No subnet for the devices behind 10.71.0.1 (5)")
@@ -103,13 +101,16 @@ func TestListAlarms_OfOtherNodes(t *testing.T) {
 	s := troubledSite(t)
 	fewer := s.unservedNow()
 	s.send(4, "10.70.0.1", outcome.Exhausted)
-	report := unlistening(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), Unserved: func() map[string]string {
-		return map[string]string{"eth7": "it is gone"}
-	}}).NodeReport()
+	report := unlistening(t, admintest.Answers{
+		UnservedClients: s.unservedNow(),
+		Unserved: func() map[string]string {
+			return map[string]string{"eth7": "it is gone"}
+		},
+	}.For(s.Cluster)).NodeReport()
 	answer := func(r alarms.NodeReport) alarms.AskNode {
 		return func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return r, nil }
 	}
-	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: fewer, AskNode: answer(report)},
+	wantRows(t, admintest.Answers{UnservedClients: fewer, AskNode: answer(report)}.For(s.Cluster),
 		"CRITICAL Subnet cameras is full (3)", "WARNING Interface eth7 of n1 is not served",
 		"NOTICE No subnet for the devices behind 10.71.0.1 (1)")
 }
@@ -123,12 +124,14 @@ func TestAlarms_Age(t *testing.T) {
 		s.configure(small)
 		s.Apply(admintest.Bind(admintest.Client(98, ""), "10.70.0.0/24", "10.70.0.9"))
 		var second atomic.Pointer[admin.Server]
-		first := run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (r alarms.NodeReport, _ error) {
-			if other := second.Load(); other != nil {
-				r = other.NodeReport()
-			}
-			return r, nil
-		}})
+		first := run(t, admintest.Answers{
+			AskNode: func(context.Context, storage.NodeID) (r alarms.NodeReport, _ error) {
+				if other := second.Load(); other != nil {
+					r = other.NodeReport()
+				}
+				return r, nil
+			},
+		}.For(s.Cluster))
 		want := func(who string, node *admin.Server, age time.Duration, older bool) {
 			t.Helper()
 			a := node.EventSource().Alarm(subject)
@@ -142,9 +145,11 @@ func TestAlarms_Age(t *testing.T) {
 		want("nobody was watching", first, 10*time.Minute, false)
 
 		alone := run(t, admin.Options{Cluster: s.Cluster})
-		second.Store(run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
-			return first.NodeReport(), nil
-		}}))
+		second.Store(run(t, admintest.Answers{
+			AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+				return first.NodeReport(), nil
+			},
+		}.For(s.Cluster)))
 		<-time.After(time.Minute)
 		want("a node that started later", second.Load(), 11*time.Minute, false)
 		want("a node that can ask nobody", alone, time.Minute, true)
@@ -184,7 +189,7 @@ func TestRecovery_IsNotExhaustion(t *testing.T) {
 		s.send6(20+n, "2001:db8:71::1", solicit, iaPD, outcome.RecoveringTold)
 	}
 	s.send(5, "10.72.0.1", outcome.NoOpenPool)
-	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()},
+	wantRows(t, admintest.Answers{UnservedClients: s.unservedNow()}.For(s.Cluster),
 		"CRITICAL Pools are closed to new devices during a recovery (9)", "WARNING One more failure stops new leases")
 	found, _ := s.look()
 	for _, f := range found {
@@ -193,7 +198,7 @@ func TestRecovery_IsNotExhaustion(t *testing.T) {
 		}
 	}
 	s.Apply(storage.EndRecovery{})
-	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()}, "WARNING One more failure stops new leases")
+	wantRows(t, admintest.Answers{UnservedClients: s.unservedNow()}.For(s.Cluster), "WARNING One more failure stops new leases")
 }
 
 // The alarm about the quorum counts the devices of the whole cluster. Until a device has asked, the number is
@@ -206,10 +211,8 @@ func TestAlarms_DevicesWithoutQuorum(t *testing.T) {
 		for i := range count {
 			devices = append(devices, waiting.Device{Hardware: fmt.Sprint("till ", i)})
 		}
-		fi := &alarms.Evaluator{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}}
-		fi.WaitingDevices = func() []waiting.Device { return devices }
-		fi.Memory = new(localstore.Store)
-		a := fi.List().GetAlarms()[0]
+		answers := admintest.Answers{WaitingDevices: func() []waiting.Device { return devices }}
+		a := unlistening(t, answers.For(c)).Alarms()[0]
 		if a.GetKind() != "quorum_lost" || int(a.GetDeviceCount()) != count || (a.DeviceCount == nil) != (count == 0) {
 			t.Errorf("%d devices wait: got %v", count, a)
 		}

@@ -82,8 +82,7 @@ func (n *night) change(f func()) {
 
 func (n *night) start(i int) {
 	members := n.Cluster.Status().Members
-	s, err := admin.NewServer(admin.Options{
-		Cluster: nightNode{n, members[i].Node.ID}, Memory: filepath.Join(n.folder, fmt.Sprint(i)),
+	s, err := admin.NewServer(admintest.Answers{
 		Work:    func() activity.Work { return activity.Work{Leases: uint64(time.Now().Unix())} },
 		AskNode: n.report,
 		AskReport: func(ctx context.Context, id storage.NodeID, req *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
@@ -114,7 +113,10 @@ func (n *night) start(i int) {
 			})
 			return list
 		},
-	})
+	}.Fill(admin.Options{
+		Cluster: nightNode{n, members[i].Node.ID},
+		Memory:  filepath.Join(n.folder, fmt.Sprint(i)),
+	}))
 	if err != nil {
 		n.t.Fatal(err)
 	}

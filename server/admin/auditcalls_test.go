@@ -28,20 +28,14 @@ import (
 	"port67/storage/zone"
 )
 
-// obliging carries out every action outside the log.
-type obliging struct{}
+// obliging carries out a take-over, and knows a relay agent that can be forgotten.
+type obliging struct{ *admintest.Cluster }
 
-func (obliging) InstalledProgram(context.Context, storage.NodeID) (string, uint32, error) {
-	return "v1", storage.Level, nil
+func (obliging) TakeOver(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error) {
+	return redundancy.TakeOverResult{Survivors: []string{"n1"}, Absent: []string{"n2"}}, nil
 }
-func (obliging) RestartNode(context.Context, storage.NodeID, bool) error { return nil }
-func (obliging) AddAuthority(context.Context, bool) error                { return nil }
-func (obliging) RetireAuthority(context.Context, bool) error             { return nil }
-func (obliging) Forget(*membership.Status, netip.Addr)                   {}
 
-func (obliging) RenewCertificate(context.Context, storage.NodeID) (time.Time, error) {
-	return time.Now(), nil
-}
+func (obliging) Forget(*membership.Status, netip.Addr) {}
 
 func (obliging) Reports(*membership.Status, time.Duration) map[storage.NodeID]*coverage.Report {
 	return map[storage.NodeID]*coverage.Report{admintest.Self: {
@@ -61,13 +55,7 @@ func newAPIRig(t *testing.T, level uint32) *apiRig {
 	r := &apiRig{
 		Cluster: admintest.SampleAt(t, level), t: t, methods: map[string]protoreflect.MethodDescriptor{},
 	}
-	r.conn = serveWith(t, admin.Options{
-		Cluster: r.Cluster, Explainer: r.Explainer(), Recaller: r.Explainer(), Restarter: obliging{},
-		Certificates: obliging{}, Sources: obliging{},
-		TakeOver: func(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error) {
-			return redundancy.TakeOverResult{Survivors: []string{"n1"}, Absent: []string{"n2"}}, nil
-		},
-	})
+	r.conn = serveWith(t, admin.Options{Cluster: obliging{r.Cluster}, Sources: obliging{}})
 	protoregistry.GlobalFiles.RangeFilesByPackage("port67.admin.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			for k, all := 0, f.Services().Get(i).Methods(); k < all.Len(); k++ {

@@ -118,7 +118,7 @@ func (s *Server) admit(ctx context.Context, method string) (context.Context, err
 			c.Name)
 	}
 	if err != nil {
-		s.opt.Denied()
+		s.opt.Host.Denied()
 		s.opt.Log.WarnContext(ctx, "admin call denied", "method", method, "caller", c.Name, "source", c.Source,
 			"error", err)
 		return ctx, err

@@ -113,7 +113,7 @@ func TestHealth(t *testing.T) {
 func TestSocket_ModeAndStaleFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run", "admin.sock")
 	cluster := sample(t)
-	first, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: path})
+	first, err := admintest.NewServer(admin.Options{Cluster: cluster, Socket: path})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestSocket_ModeAndStaleFile(t *testing.T) {
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode %v, %v, want 0600", info.Mode(), err)
 	}
-	if _, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: path}); err == nil ||
+	if _, err := admintest.NewServer(admin.Options{Cluster: cluster, Socket: path}); err == nil ||
 		!strings.Contains(err.Error(), "another process is listening on it") {
 		t.Errorf("a second server on one socket: %v", err)
 	}
@@ -130,10 +130,10 @@ func TestSocket_ModeAndStaleFile(t *testing.T) {
 	}
 	leaveBehind(t, path)
 	long := admin.Options{Cluster: cluster, Socket: path + strings.Repeat("x", 108-len(path))}
-	if _, err := admin.NewServer(long); err == nil || !strings.Contains(err.Error(), "108 bytes, but Linux allows 107") {
+	if _, err := admintest.NewServer(long); err == nil || !strings.Contains(err.Error(), "108 bytes, but Linux allows 107") {
 		t.Errorf("a path that is too long: %v", err)
 	}
-	again, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: path, SocketGroup: strconv.Itoa(os.Getgid())})
+	again, err := admintest.NewServer(admin.Options{Cluster: cluster, Socket: path, SocketGroup: strconv.Itoa(os.Getgid())})
 	if err != nil {
 		t.Fatalf("a socket left behind: %v", err)
 	}
@@ -167,11 +167,10 @@ func TestNewServer_Refused(t *testing.T) {
 	}{
 		"a file in the way":      {admin.Options{Socket: file}, "not a socket has this name"},
 		"an unknown group":       {admin.Options{Socket: file + "2", SocketGroup: "no-such-group"}, "groupadd"},
-		"TLS without identity":   {admin.Options{Listen: "127.0.0.1:0"}, "no certificate"},
 		"an address not of here": {admin.Options{Listen: "192.0.2.1:1", Identity: noIdentity}, "192.0.2.1:1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := admin.NewServer(c.opt)
+			_, err := admintest.NewServer(c.opt)
 			if err == nil || !strings.Contains(err.Error(), c.text) {
 				t.Errorf("got %v, want %q", err, c.text)
 			}
@@ -193,7 +192,7 @@ func TestNewServer_GroupNotPermitted(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "admin.sock")
-	s, err := admin.NewServer(admin.Options{Cluster: sample(t), Socket: path, SocketGroup: "64321"})
+	s, err := admintest.NewServer(admin.Options{Cluster: sample(t), Socket: path, SocketGroup: "64321"})
 	if !errors.Is(err, unix.EOPNOTSUPP) {
 		if err != nil {
 			t.Fatal(err)

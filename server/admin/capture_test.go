@@ -10,6 +10,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
+	"port67/server/admin/admintest"
 	"port67/server/admin/members"
 	"port67/server/diag/tap"
 )
@@ -17,9 +18,7 @@ import (
 func capturer(t *testing.T, messages *tap.Tap) adminv1.CaptureServiceClient {
 	t.Helper()
 	c := sample(t)
-	return adminv1.NewCaptureServiceClient(serveWith(t, admin.Options{
-		Cluster: c, Tap: messages, Explainer: c.Explainer(),
-	}))
+	return adminv1.NewCaptureServiceClient(serveWith(t, admin.Options{Cluster: c, Tap: messages}))
 }
 
 func TestCaptureMessages(t *testing.T) {
@@ -91,13 +90,12 @@ func TestExamineNode(t *testing.T) {
 	found, trouble := members.Examination{
 		DataFolder: "/data", FreeBytes: 1, TotalBytes: 2, SyncTime: time.Second, Time: time.Unix(67, 0),
 	}, error(nil)
-	client := adminv1.NewClusterServiceClient(serveWith(t, admin.Options{
-		Cluster: c, Explainer: c.Explainer(),
+	client := adminv1.NewClusterServiceClient(serveWith(t, admintest.Answers{
 		Examine: func() (members.Examination, error) { return found, trouble },
 		Traffic: func() []members.Traffic {
 			return []members.Traffic{{Type: "discover", Outcome: "offered", Messages: 3}}
 		},
-	}))
+	}.For(c)))
 	got, err := client.ExamineNode(deadline(t), &adminv1.ExamineNodeRequest{})
 	if err != nil || got.GetNodeName() != "n1" || got.GetInterfaces()[0].GetPrefixes()[0] != "10.67.0.2/16" ||
 		got.GetDataFolder() != "/data" || got.GetSyncTime().AsDuration() != time.Second || got.GetTime().GetSeconds() != 67 {

@@ -37,7 +37,7 @@ func (s *Server) consoleAddress(address string) string {
 		return address
 	}
 	names := s.opt.Names
-	if len(names) == 0 && s.opt.Site != nil {
+	if len(names) == 0 {
 		if cert, _ := s.opt.Site(); cert != nil && cert.Leaf.VerifyHostname(host) != nil {
 			names = cert.Leaf.DNSNames
 		}

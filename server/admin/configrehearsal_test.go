@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/authz"
 	"port67/server/diag/lastseen"
@@ -31,7 +30,7 @@ func TestDiffConfig_PlaysTheMessagesOfAllNodes(t *testing.T) {
 	}
 	c.Receive("n2", now, "10.99.0.1", admintest.Relayed(0x32, "10.99.0.1", "\x35\x01"))
 	c.Receive("n3", now, "10.68.0.1", admintest.Relayed(8, "10.68.0.1", "\x35\x01", "\x37\x0f"))
-	c.SetBack("n3")
+	c.ForgetClients("n3")
 	service := adminv1.NewConfigServiceClient(serveRemembering(t, c))
 	resp, err := service.DiffConfig(deadline(t), otherDomain())
 	r := resp.GetRehearsal()
@@ -43,7 +42,7 @@ func TestDiffConfig_PlaysTheMessagesOfAllNodes(t *testing.T) {
 		r.GetUnservedCount(), n.GetReason(), n.GetClientCount(), r.GetMissingNodes())
 	want := "4 clients: 0 keep their address and settings, 2 get another value of option domain-name, " +
 		"2 could not be checked. " +
-		"02:67:00:00:00:31 till example.org lan.example.org 1 no_message 2 [n3 runs an earlier release]\n"
+		"02:67:00:00:00:31 till example.org lan.example.org 1 no_message 2 [n3 has history.clients: off in its node file]\n"
 	if got != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
@@ -79,7 +78,7 @@ func TestDiffConfig_NamesWhatNoMessageShows(t *testing.T) {
 func TestDiffConfig_ARehearsalCanBeCancelled(t *testing.T) {
 	c, asked := sample(t), make(chan context.Context)
 	proceed := make(chan struct{})
-	service := adminv1.NewConfigServiceClient(serveWith(t, admin.Options{Cluster: c,
+	service := adminv1.NewConfigServiceClient(serveWith(t, admintest.Answers{
 		LastMessages: func(ctx context.Context, id storage.NodeID, _ *lastseen.Query) ([]lastseen.Message, error) {
 			if id == admintest.Self {
 				asked <- ctx
@@ -89,7 +88,8 @@ func TestDiffConfig_ARehearsalCanBeCancelled(t *testing.T) {
 				}
 			}
 			return nil, nil
-		}}))
+		},
+	}.For(c)))
 	results := [2]chan error{make(chan error), make(chan error)}
 	call := func(ctx context.Context, result chan<- error) {
 		_, err := service.DiffConfig(ctx, otherDomain())

@@ -73,16 +73,14 @@ func TestListFindings_Nodes(t *testing.T) {
 	c, a := sample(t), admintest.NewAuthority(t)
 	node := a.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	identity := func() (tls.Certificate, *x509.CertPool, error) { return node, a.Pool(), nil }
-	far := run(t, admin.Options{
-		Cluster: c, Listen: "127.0.0.1:0", Identity: identity, Explainer: c.Explainer(),
+	far := run(t, admintest.Answers{
 		Foreign: func() []alarms.ForeignServer {
 			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 3}}
 		},
-	})
-	conn := serveWith(t, admin.Options{
-		Cluster: c, Identity: identity, Explainer: c.Explainer(),
+	}.Fill(admin.Options{Cluster: c, Listen: "127.0.0.1:0", Identity: identity}))
+	conn := serveWith(t, admintest.Answers{
 		AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return far.NodeReport(), nil },
-	})
+	}.Fill(admin.Options{Cluster: c, Identity: identity}))
 	atLoopback(t, c, map[string]string{"n2": far.Addr().String(), "n3": ""})
 	root, api := adminv1.NewAccessServiceClient(conn), adminv1.NewDoctorServiceClient(conn)
 	for role, want := range map[adminv1.Role]codes.Code{

@@ -10,17 +10,15 @@ import (
 	"google.golang.org/grpc/codes"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/configfile"
 )
 
 // explaining returns a client for the ExplainService of n1, which serves clients on eth0.
-func explaining(t *testing.T, c *admintest.Cluster, e api.Explainer) adminv1.ExplainServiceClient {
+func explaining(t *testing.T, c *admintest.Cluster, e *admintest.Explainer) adminv1.ExplainServiceClient {
 	t.Helper()
-	return adminv1.NewExplainServiceClient(serveWith(t, admin.Options{Cluster: c, Explainer: e}))
+	return adminv1.NewExplainServiceClient(serveWith(t, admintest.Answers{Explainer: e}.For(c)))
 }
 
 // Every field of the request appears in the explained message.

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/diag/checks"
 	"port67/storage"
@@ -233,7 +232,7 @@ func TestDiffConfig_WarnsOfEveryKindOfSeparation(t *testing.T) {
 func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
 	const card, words = "02:67:00:00:00:77", "it is refused without n3"
 	c := &thirdDown{Cluster: sample(t)}
-	conn := serveWith(t, admin.Options{Cluster: c, Explainer: c.Explainer(), LastMessages: c.LastMessages})
+	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
 	addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{card}})
 	for _, down := range []bool{false, true} {
 		c.down.Store(down)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/alarms"
 	"port67/storage"
@@ -68,9 +67,7 @@ func TestImpairments(t *testing.T) {
 		}, alarms.Exchanges{}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			conn := serveWith(t, admin.Options{
-				Cluster: statusOverride{cluster, c.change}, Exchanges: func() alarms.Exchanges { return c.e },
-			})
+			conn := serveWith(t, admintest.Answers{Exchanges: func() alarms.Exchanges { return c.e }}.For(statusOverride{cluster, c.change}))
 			st, err := adminv1.NewClusterServiceClient(conn).GetStatus(t.Context(), &adminv1.GetStatusRequest{})
 			if err != nil {
 				t.Fatal(err)

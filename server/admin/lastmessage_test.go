@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
@@ -31,10 +30,10 @@ func serveRemembering(t *testing.T, c *admintest.Cluster, waits ...uint8) *grpc.
 			Cause: waiting.Cause{Outcome: outcome.UnknownLink}, Key: client.Key, Hardware: client.CHAddr,
 		})
 	}
-	return serveWith(t, admin.Options{
-		Cluster: c, Explainer: c.Explainer(), LastMessages: c.LastMessages,
+	return serveWith(t, admintest.Answers{
+		LastMessages:   c.LastMessages,
 		WaitingDevices: func() []waiting.Device { return devices },
-	})
+	}.For(c))
 }
 
 // A renewal within the booking is not in the log, but it moves the end of the lease, whichever node answered.

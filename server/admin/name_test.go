@@ -70,7 +70,7 @@ func TestListNames_SearchEqualsFilteredList(t *testing.T) {
 	if r := c.Configure(conf, source); r.Refusal != storage.Granted {
 		t.Fatal(r.Detail)
 	}
-	client := adminv1.NewNameServiceClient(serveWith(t, admin.Options{Cluster: c, LastMessages: c.LastMessages}))
+	client := adminv1.NewNameServiceClient(serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c)))
 	list := func(words string) []*adminv1.Name {
 		page, err := client.ListNames(deadline(t), &adminv1.ListNamesRequest{Search: words})
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
+	"port67/server/admin/admintest"
 	"port67/server/admin/alarms"
 	"port67/server/dhcp/outcome"
 	"port67/storage"
@@ -20,7 +21,7 @@ import (
 // unlistening returns a Server for tests that make no calls over a network.
 func unlistening(t *testing.T, opt admin.Options) *admin.Server {
 	t.Helper()
-	s, err := admin.NewServer(opt)
+	s, err := admintest.NewServer(opt)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,15 +35,17 @@ func TestAlarms_OfOtherNodes(t *testing.T) {
 		for n := range byte(3) {
 			s.send(n, "10.71.0.1", outcome.UnknownLink)
 		}
-		follower := unlistening(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.server.UnservedClients})
+		follower := unlistening(t, admintest.Answers{UnservedClients: s.server.UnservedClients}.For(s.Cluster))
 		var calls atomic.Int32
 		var failure error
-		leader := unlistening(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
-			if calls.Add(1); failure != nil {
-				return alarms.NodeReport{}, failure
-			}
-			return follower.NodeReport(), nil
-		}}).EventSource()
+		leader := unlistening(t, admintest.Answers{
+			AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+				if calls.Add(1); failure != nil {
+					return alarms.NodeReport{}, failure
+				}
+				return follower.NodeReport(), nil
+			},
+		}.For(s.Cluster)).EventSource()
 		want := func(when string, after time.Duration, raised bool, rounds int32) {
 			t.Helper()
 			<-time.After(after)
@@ -63,16 +66,18 @@ func TestAlarms_OfOtherNodes(t *testing.T) {
 
 // A caller without the right to examine other nodes also gets their findings about clients.
 func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
-	conn := serveWith(t, admin.Options{Cluster: sample(t), AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
-		return alarms.NodeReport{
-			Alarms: map[string]string{"link 10.71.0.1 (unknown_link)": "no subnet"},
-			Details: []*adminv1.Alarm{{
-				Subject: "link 10.71.0.1 (unknown_link)", Kind: "unknown_link", Area: "clients", Text: "no subnet",
-				Details: "asked in vain", Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING,
-			}},
-			UnservedClients: []*adminv1.UnservedClients{{Outcome: "unknown_link", LinkAddress: "10.71.0.1", Text: "asked in vain"}},
-		}, nil
-	}})
+	conn := serveWith(t, admintest.Answers{
+		AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+			return alarms.NodeReport{
+				Alarms: map[string]string{"link 10.71.0.1 (unknown_link)": "no subnet"},
+				Details: []*adminv1.Alarm{{
+					Subject: "link 10.71.0.1 (unknown_link)", Kind: "unknown_link", Area: "clients", Text: "no subnet",
+					Details: "asked in vain", Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING,
+				}},
+				UnservedClients: []*adminv1.UnservedClients{{Outcome: "unknown_link", LinkAddress: "10.71.0.1", Text: "asked in vain"}},
+			}, nil
+		},
+	}.For(sample(t)))
 	resp, err := adminv1.NewDoctorServiceClient(conn).ListFindings(deadline(t), &adminv1.ListFindingsRequest{})
 	if err != nil || resp.GetFindings()[0].GetText() != "asked in vain" || strings.Contains(resp.GetFindings()[1].GetText(), "in vain") {
 		t.Errorf("got %v, %v, want the finding of the other nodes once", resp, err)
@@ -82,9 +87,11 @@ func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
 // A stray reply of another server is only a notice.
 func TestAlarms_StrayReply(t *testing.T) {
 	for heard, want := range map[uint64]adminv1.Verdict{1: adminv1.Verdict_VERDICT_WARNING, 3: adminv1.Verdict_VERDICT_PROBLEM} {
-		opt := admin.Options{Cluster: sample(t), Foreign: func() []alarms.ForeignServer {
-			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
-		}}
+		opt := admintest.Answers{
+			Foreign: func() []alarms.ForeignServer {
+				return []alarms.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
+			},
+		}.For(sample(t))
 		resp, err := adminv1.NewDoctorServiceClient(serveWith(t, opt)).ListFindings(deadline(t), &adminv1.ListFindingsRequest{Nodes: true})
 		raised := unlistening(t, opt).EventSource().Alarm("DHCP server 10.67.0.9").GetKind() == "foreign_server"
 		if got := found(resp, "the DHCP server 10.67.0.9").GetVerdict(); err != nil || got != want || raised != (heard > 1) {

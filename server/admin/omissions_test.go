@@ -6,17 +6,19 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
-	"port67/server/admin"
+	"port67/server/admin/admintest"
 )
 
 // An option that is missing on several links is one finding.
 func TestDoctor_NamesAnOmittedOption(t *testing.T) {
-	opt := admin.Options{Cluster: newRelaySite(t).Cluster, Omissions: func() []server.Omission {
-		return []server.Omission{
-			{Link: "10.70.0.0/24", Code: 17, Replies: 5, Client: "hw:1:02:67:00:00:00:01", Size: 576},
-			{Link: "10.71.0.0/24", Code: 17, Replies: 2},
-		}
-	}}
+	opt := admintest.Answers{
+		Omissions: func() []server.Omission {
+			return []server.Omission{
+				{Link: "10.70.0.0/24", Code: 17, Replies: 5, Client: "hw:1:02:67:00:00:00:01", Size: 576},
+				{Link: "10.71.0.0/24", Code: 17, Replies: 2},
+			}
+		},
+	}.For(newRelaySite(t).Cluster)
 	resp, err := adminv1.NewDoctorServiceClient(serveWith(t, opt)).ListFindings(deadline(t), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		t.Fatal(err)

@@ -11,11 +11,27 @@ import (
 	"context"
 	"time"
 
+	adminv1 "port67/proto/admin/v1"
+	peerv1 "port67/proto/peer/v1"
+	"port67/server"
+	"port67/server/admin/activity"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/server/admin/dnsnames"
+	"port67/server/admin/leases"
+	"port67/server/admin/members"
 	"port67/server/admin/reservations"
+	"port67/server/diag/lastseen"
+	"port67/server/diag/waiting"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/lease"
 	"port67/storage/membership"
+	"port67/storage/membership/redundancy"
+	"port67/storage/noquorum"
+	"port67/storage/receiver"
+	"port67/storage/zone"
 )
 
 // Cluster is the interface of the replicated cluster that the services use. Errors come from package storage.
@@ -23,6 +39,9 @@ import (
 // The text of any other error is only logged.
 type Cluster interface {
 	Propose(ctx context.Context, c storage.Command) (storage.Result, error)
+	// ProposeAll proposes the commands together, and returns their results in the same order. After an error,
+	// the remaining commands may or may not be committed.
+	ProposeAll(ctx context.Context, commands []storage.Command) ([]storage.Result, error)
 	Read(f func(storage.View))
 	// Freeze calls f with the state locked, and returns a snapshot of the same state.
 	Freeze(f func(storage.View)) storage.Frozen
@@ -58,9 +77,73 @@ type Cluster interface {
 	Follow(after history.Position) (next func() ([]history.Entry, error), err error)
 	// Wall converts an instant of cluster time to wall time, for display.
 	Wall(i lease.Instant) time.Time
+	// Upper returns an instant that is not before the current cluster time, or false if this node knows none.
+	Upper() (lease.Instant, bool)
+	// InTouch reports whether this node has recently heard from a leader.
+	InTouch() bool
+	// NoQuorumCopy returns the state from which this node serves pinned addresses without a quorum, or nil.
+	NoQuorumCopy() *noquorum.Copy
+	// DiskTight reports whether optional files in the data folder must not grow.
+	DiskTight() bool
+	// TakeOver continues the cluster with half of its voters.
+	TakeOver(ctx context.Context, req redundancy.TakeOverRequest) (redundancy.TakeOverResult, error)
+	members.Restarter
+	members.Certificates
 }
 
-// Types of the parts below internal. Their comments are at their definitions.
+// DHCP is what the DHCP server of this node knows.
+type DHCP interface {
+	api.Explainer
+	leases.Recaller
+	// LastMessages returns the last messages of clients that the node id remembers, as api.LastMessages does.
+	LastMessages(ctx context.Context, id storage.NodeID, q *lastseen.Query) ([]lastseen.Message, error)
+	// Unserved returns the interfaces on which this node should serve clients but does not, with the reasons.
+	Unserved() map[string]string
+	// UnservedClients returns the links whose clients get no address from this node.
+	UnservedClients() []server.UnservedClients
+	// WaitingDevices returns the devices that ask this node in vain.
+	WaitingDevices() []waiting.Device
+	// SeenShared returns this node's evidence of clones, which the log may lack.
+	SeenShared() []storage.SharedAddress
+	// Foreign returns the other DHCP servers that this node has detected.
+	Foreign() []alarms.ForeignServer
+	// Omissions returns the options that did not fit into replies of this node.
+	Omissions() []server.Omission
+	// Exchanges returns this node's exchange counters since it started.
+	Exchanges() alarms.Exchanges
+	// Traffic returns the counts of messages that this node has received since it started.
+	Traffic() []members.Traffic
+	// Work measures this node's work for the graphs.
+	Work() activity.Work
+}
+
+// Host is what the machine of this node knows, or can find out from other machines.
+type Host interface {
+	// Examine checks the machine.
+	Examine() (members.Examination, error)
+	// Outputs returns the result of the last write of each optional output, by name.
+	Outputs() map[string]error
+	// WayBack returns the commands that create a new cluster from this node's data.
+	WayBack() []string
+	// Leads reports whether this node leads, and so reads the reservation sources.
+	Leads() bool
+	// AskNode returns the result of Server.NodeReport on another node.
+	AskNode(ctx context.Context, id storage.NodeID) (alarms.NodeReport, error)
+	// AskReport returns the result of Server.Report on another node.
+	AskReport(ctx context.Context, id storage.NodeID, req *peerv1.ReportRequest) (*peerv1.ReportReply, error)
+	// CheckZone tests whether the servers of a zone accept updates that are signed with key. key is nil if the
+	// cluster does not have it.
+	CheckZone(ctx context.Context, z *config.Zone, key *zone.Key) []dnsnames.ZoneCheck
+	// CheckKey validates a key for DNS servers without contacting them.
+	CheckKey(key zone.Key) error
+	// TestReceiver sends an event to a configured receiver. key is nil if the receiver has no key.
+	TestReceiver(ctx context.Context, r *config.Receiver, key *receiver.Key, e *adminv1.Event) error
+	// Denied counts a call that fails authentication or authorization.
+	Denied()
+	// Missed counts a caller of WatchEvents that needs events which this node does not have.
+	Missed()
+}
+
 // LoadRecords adds the reservations of a table to a private state, whose View and Apply are given, and
 // returns their number. name is the file name to use in errors.
 func LoadRecords(name string, file []byte, v storage.View, apply func(storage.Command) storage.Result,

@@ -9,6 +9,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
+	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/receiver"
 )
@@ -35,7 +36,7 @@ func TestReceiverInTrouble(t *testing.T) {
 			if c.long {
 				standing = hourAgoCluster{cluster}
 			}
-			server, err := admin.NewServer(admin.Options{Cluster: standing, Socket: filepath.Join(t.TempDir(), "admin.sock")})
+			server, err := admintest.NewServer(admin.Options{Cluster: standing, Socket: filepath.Join(t.TempDir(), "admin.sock")})
 			if err != nil {
 				t.Fatal(err)
 			}

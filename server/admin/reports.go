@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
@@ -12,13 +11,12 @@ import (
 	"port67/server/admin/events"
 	"port67/server/admin/localstore"
 	"port67/server/admin/members"
-	"port67/storage"
 )
 
 // NodeReport returns the report of this node. It calls no other node.
 func (s *Server) NodeReport() alarms.NodeReport { return s.finder.Report() }
 
-// Report answers the Options.AskReport of another node.
+// Report answers the Host.AskReport of another node.
 func (s *Server) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
 	return s.members.Report(ctx, req)
 }
@@ -26,19 +24,49 @@ func (s *Server) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1
 // newMembers returns the service for the cluster and its members. It also loads the memory of the node.
 func (s *Server) newMembers() *members.Service {
 	o := &s.opt
-	if o.AskReport == nil {
-		o.AskReport = func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
-			return nil, errors.New("this node cannot call other nodes")
-		}
-	}
-	s.memory = &localstore.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.AskReport, Log: o.Log}
+	s.memory = &localstore.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.Host.AskReport, Log: o.Log}
 	s.memory.Load()
 	return &members.Service{
-		Backend: s.backend, Evaluator: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
-		Explainer: o.Explainer, WayBack: o.WayBack, TakeOverFunc: o.TakeOver, Restarter: o.Restarter,
-		Certificates: o.Certificates, Site: o.Site, AskReport: o.AskReport,
-		Activity: &activity.Recorder{Cluster: o.Cluster, Measure: o.Work, Ask: o.AskReport, Memory: s.memory},
+		Backend:      s.backend,
+		Evaluator:    s.finder,
+		Members:      o.Cluster,
+		Restarter:    o.Cluster,
+		Certificates: o.Cluster,
+		Explainer:    o.DHCP,
+		Traffic:      o.DHCP.Traffic,
+		Examine:      o.Host.Examine,
+		WayBack:      o.Host.WayBack,
+		AskReport:    o.Host.AskReport,
+		Site:         o.Site,
+		Activity: &activity.Recorder{
+			Cluster: o.Cluster, Measure: o.DHCP.Work, Ask: o.Host.AskReport, Memory: s.memory,
+		},
 	}
+}
+
+// newEvaluator returns the evaluator of alarms, without the parts that newMembers creates.
+func (s *Server) newEvaluator() *alarms.Evaluator {
+	o := &s.opt
+	e := &alarms.Evaluator{
+		Backend:         s.backend,
+		Sources:         o.Sources,
+		Boot:            o.Boot,
+		Identity:        o.Identity,
+		ClosedPorts:     o.ClosedPorts,
+		AskNode:         o.Host.AskNode,
+		Outputs:         o.Host.Outputs,
+		Foreign:         o.DHCP.Foreign,
+		Exchanges:       o.DHCP.Exchanges,
+		SeenShared:      o.DHCP.SeenShared,
+		Unserved:        o.DHCP.Unserved,
+		UnservedClients: o.DHCP.UnservedClients,
+		WaitingDevices:  o.DHCP.WaitingDevices,
+		Omissions:       o.DHCP.Omissions,
+	}
+	if o.Listen != "" {
+		e.Site = o.Site
+	}
+	return e
 }
 
 // Losses returns what clients would notice after the failure of each node and of each room, and the

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
@@ -88,7 +87,7 @@ func TestSubnetName_WithoutQuorum(t *testing.T) {
 // Streams find a device by its sent name even if the device first appears after the stream began.
 func TestSearch_StreamsFindSentName(t *testing.T) {
 	c := namedSite(t)
-	conn := serveWith(t, admin.Options{Cluster: c, LastMessages: c.LastMessages})
+	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
 	events, _ := listen(t, conn, &adminv1.WatchEventsRequest{
 		Search: "扫描仪", Subnet: "Büro 2/Ost", Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_LEASE},
 	})
@@ -113,7 +112,7 @@ func TestSearch_StreamsFindSentName(t *testing.T) {
 
 func TestSuggest(t *testing.T) {
 	c := namedSite(t)
-	conn := serveWith(t, admin.Options{Cluster: c, LastMessages: c.LastMessages})
+	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
 	bindNamed(c, 20, "Büro-Lampe")
 	for n := range uint8(12) {
 		bindNamed(c, 30+n, fmt.Sprint("pc-", 12-n))
@@ -155,7 +154,7 @@ func TestSuggest(t *testing.T) {
 // An address finds only its device, also with a prefix length or with leading zeros.
 func TestFindDevices_AddressNotations(t *testing.T) {
 	c := namedSite(t)
-	conn := serveWith(t, admin.Options{Cluster: c, LastMessages: c.LastMessages})
+	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
 	bindNamed(c, 2, "two")
 	bindNamed(c, 20, "twenty")
 	_, err := adminv1.NewReservationServiceClient(conn).ChangeReservations(deadline(t),
@@ -213,15 +212,14 @@ func BenchmarkSuggest(b *testing.B) {
 		})
 	}
 	c := &timedCluster{Cluster: crowd}
-	client := adminv1.NewSearchServiceClient(serveWith(b, admin.Options{
-		Cluster: c,
+	client := adminv1.NewSearchServiceClient(serveWith(b, admintest.Answers{
 		LastMessages: func(_ context.Context, id storage.NodeID, q *lastseen.Query) ([]lastseen.Message, error) {
 			if id != admintest.Self {
 				return nil, nil
 			}
 			return store.Find(q), nil
 		},
-	}))
+	}.For(c)))
 	for _, words := range []string{"dev", "device-49999", "C3-4F", "扫描仪"} {
 		b.Run(words, func(b *testing.B) {
 			c.locks.Store(0)

@@ -22,9 +22,7 @@ import (
 
 	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server"
 	"port67/server/admin/accounts"
-	"port67/server/admin/activity"
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
 	"port67/server/admin/authz"
@@ -40,13 +38,7 @@ import (
 	"port67/server/admin/sso"
 	"port67/server/admin/subnets"
 	"port67/server/diag/tap"
-	"port67/server/diag/waiting"
 	"port67/server/listen/ports"
-	"port67/storage"
-	"port67/storage/config"
-	"port67/storage/membership/redundancy"
-	"port67/storage/receiver"
-	"port67/storage/zone"
 )
 
 const (
@@ -59,9 +51,18 @@ const (
 	socketModeGroup = 0o660
 )
 
-// Options configures a Server.
+// Options configures a Server. A field is required unless its comment says what its zero value means.
 type Options struct {
 	Cluster Cluster
+	DHCP    DHCP
+	Host    Host
+	// Sources knows the relay agents and links that each node receives.
+	Sources alarms.Sources
+	// Boot serves the boot files of this node.
+	Boot alarms.BootServer
+	// Tap captures the messages of clients.
+	Tap *tap.Tap
+
 	// Socket is the path of the local socket, empty for none. A socket left by a dead process is replaced.
 	Socket string
 	// SocketGroup is the group whose members may use the socket besides root and this process's own user;
@@ -74,87 +75,24 @@ type Options struct {
 	// Web creates the handler for HTTP requests on that port that are not gRPC; nil: none. The handler calls
 	// api with the request's context, which identifies the caller.
 	Web func(api *grpc.ClientConn) (http.Handler, error)
-	// Other is an additional port for programs that cannot be configured with a URL path.
+	// Other is an additional port for programs that cannot be configured with a URL path; zero: none.
 	Other Port
 	// SignIn is the identity provider that can authenticate browser users, in addition to passwords and
 	// certificates; nil: none.
 	SignIn *sso.Provider
 	// Identity returns this node's certificate and the authority that signs client certificates. It is called
-	// for each handshake, so a renewed certificate needs no restart. It is required only with Listen.
+	// for each handshake, so a renewed certificate needs no restart.
 	Identity func() (tls.Certificate, *x509.CertPool, error)
 	// Site returns the site's own certificate for the TLS ports, or nil, and the reason why its files are
-	// unusable. It is called for each handshake that may need the certificate. Site may be nil.
+	// unusable. It is called for each handshake that may need the certificate.
 	Site func() (*tls.Certificate, error)
-	// Names are further DNS names of this node.
+	// Names are further DNS names of this node, if any.
 	Names []string
-	// Certificates changes the cluster's certificates. It may be nil.
-	Certificates members.Certificates
-	// Explainer explains how this node would answer a client; nil if the node serves no clients.
-	Explainer api.Explainer
-	// LastMessages returns the last messages of clients that one node remembers. It may be nil.
-	LastMessages api.LastMessages
-	// Recaller asks clients to renew; nil if the node serves no clients.
-	Recaller leases.Recaller
-	// Unserved returns the interfaces on which this node should serve clients but does not, with the reasons.
-	// It may be nil.
-	Unserved func() map[string]string
-	// UnservedClients returns the links whose clients get no address from this node. It may be nil.
-	UnservedClients func() []server.UnservedClients
-	// WaitingDevices returns the devices that ask this node in vain. It may be nil.
-	WaitingDevices func() []waiting.Device
-	// AskNode returns the problems that only another node can see. It may be nil.
-	AskNode alarms.AskNode
-	// AskReport returns the result of Server.Report on another node. It may be nil.
-	AskReport members.AskReport
-	// Work measures this node's work for the graphs. It may be nil.
-	Work func() activity.Work
-	// Sources knows the relay agents and links that each node receives. It may be nil.
-	Sources alarms.Sources
-	// TakeOver continues the cluster with half of its voters. It may be nil.
-	TakeOver func(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error)
-	// Restarter checks the installed programs, and restarts nodes. It may be nil.
-	Restarter members.Restarter
-	// SeenShared returns this node's evidence of clones, which the log may lack. It may be nil.
-	SeenShared func() []storage.SharedAddress
-	// Foreign returns the other DHCP servers that this node has detected. It may be nil.
-	Foreign func() []alarms.ForeignServer
-	// Boot serves the boot files of this node. It may be nil.
-	Boot alarms.BootServer
 	// ClosedPorts holds the optional parts that cannot open their ports. If it is set, Other is such a part.
 	// Listen never is, because a node that nobody can manage should not start unnoticed.
 	ClosedPorts *ports.Closed
-	// Outputs returns the result of the last write of each optional output, by name. It may be nil.
-	Outputs func() map[string]error
-	// Omissions returns the options that did not fit into replies of this node. It may be nil.
-	Omissions func() []server.Omission
-	// Exchanges returns this node's exchange counters since it started. It may be nil.
-	Exchanges func() alarms.Exchanges
-	// Traffic returns the counts of messages that this node has received since it started. It may be nil.
-	Traffic func() []members.Traffic
-	// Examine checks this node's machine. It may be nil.
-	Examine func() (members.Examination, error)
-	// WayBack returns the commands that create a new cluster from this node's data. It may be nil.
-	WayBack func() []string
-	// CheckZone tests whether the servers of a zone accept updates that are signed with key. key is nil if the
-	// cluster does not have it. CheckZone may be nil.
-	CheckZone func(ctx context.Context, z *config.Zone, key *zone.Key) []dnsnames.ZoneCheck
-	// CheckKey validates a key for DNS servers without contacting them. If it is nil, only the checks of
-	// package zone apply.
-	CheckKey func(key zone.Key) error
-	// TestReceiver sends an event to a configured receiver. key is nil if the receiver has no key. TestReceiver
-	// may be nil.
-	TestReceiver func(ctx context.Context, r *config.Receiver, key *receiver.Key, e *adminv1.Event) error
-	// Leads reports whether this node leads, and so reads the reservation sources. It may be nil.
-	Leads func() bool
-	// Tap captures the messages of clients. It may be nil.
-	Tap *tap.Tap
 	// Memory is the path of the file in which the node remembers past alarms and mutes; empty: none.
 	Memory string
-	// Denied is called for each call that fails authentication or authorization. It may be nil.
-	Denied func()
-	// Missed is called for each caller of WatchEvents that needs events which this node does not have. It may
-	// be nil.
-	Missed func()
 	Log    *slog.Logger // nil: discard
 }
 
@@ -189,34 +127,20 @@ func NewServer(opt Options) (*Server, error) {
 	if opt.Log == nil {
 		opt.Log = slog.New(slog.DiscardHandler)
 	}
-	if opt.Denied == nil {
-		opt.Denied = func() {}
-	}
-	if opt.Missed == nil {
-		opt.Missed = func() {}
-	}
-	if opt.Listen != "" && opt.Identity == nil {
-		return nil, fmt.Errorf("admin listen %s: no certificate: initialise or join this node first", opt.Listen)
-	}
 	if opt.ListenTCP == nil {
 		opt.ListenTCP = net.Listen
 	}
 	s := &Server{
 		opt: opt, group: -1, health: health.NewServer(), watches: make(chan struct{}, leases.WatchesMax),
 		followers: make(chan struct{}, events.SubscribersMax), rehearsing: make(chan struct{}, 1),
-		uses: subnets.NewUsageHistory(time.Now), logins: accounts.NewLogins(time.Now, opt.Denied),
+		uses: subnets.NewUsageHistory(time.Now), logins: accounts.NewLogins(time.Now, opt.Host.Denied),
 	}
-	s.backend = api.Backend{Cluster: api.AuditedCluster{Cluster: opt.Cluster}, Log: opt.Log,
-		LastMessages: opt.LastMessages}
-	s.finder = &alarms.Evaluator{
-		Backend: s.backend, Sources: opt.Sources, AskNode: opt.AskNode, Foreign: opt.Foreign,
-		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
-		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot, Outputs: opt.Outputs,
-		Serves: opt.Explainer != nil, ClosedPorts: opt.ClosedPorts, WaitingDevices: opt.WaitingDevices,
+	s.backend = api.Backend{
+		Cluster:      api.AuditedCluster{Cluster: opt.Cluster},
+		Log:          opt.Log,
+		LastMessages: opt.DHCP.LastMessages,
 	}
-	if opt.Listen != "" {
-		s.finder.Site = opt.Site
-	}
+	s.finder = s.newEvaluator()
 	s.members = s.newMembers()
 	s.sources = &reservations.Sources{Records: &reservations.Service{Backend: s.backend}, Identity: opt.Identity}
 	s.finder.Memory = s.memory
@@ -350,17 +274,13 @@ func (s *Server) Run(ctx context.Context) error {
 		}
 	}
 	group.Go(func() error { return s.uses.Run(ctx, s.opt.Cluster) })
-	if s.opt.Work != nil {
-		group.Go(func() error { return s.members.Activity.Run(ctx) })
-	}
+	group.Go(func() error { return s.members.Activity.Run(ctx) })
 	group.Go(func() error { return s.finder.Run(ctx) })
 	group.Go(func() error { return s.memory.Run(ctx) })
 	group.Go(func() error { return s.commitPending(ctx) })
-	if s.opt.Leads != nil {
-		reading, release := s.budget.Open(ctx)
-		defer release()
-		group.Go(func() error { return s.sources.Run(reading, s.opt.Leads) })
-	}
+	reading, release := s.budget.Open(ctx)
+	defer release()
+	group.Go(func() error { return s.sources.Run(reading, s.opt.Host.Leads) })
 	group.Go(func() error {
 		<-ctx.Done()
 		s.health.Shutdown()
@@ -404,7 +324,7 @@ func (s *Server) serve(ctx context.Context, group *errgroup.Group, l net.Listene
 func (s *Server) newEvents(stopping <-chan struct{}) *events.Service {
 	return &events.Service{
 		Backend: s.backend, Evaluator: s.finder, Journal: s.opt.Cluster, Stopping: stopping, Followers: s.followers,
-		Missed: s.opt.Missed, Test: s.opt.TestReceiver,
+		Missed: s.opt.Host.Missed, Test: s.opt.Host.TestReceiver,
 	}
 }
 
@@ -416,11 +336,11 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	b, o := s.backend, &s.opt
 	far := api.PeerDialer{Cluster: b.Cluster, Identity: o.Identity}
 	networks := &subnets.Service{Backend: b, Uses: s.uses}
-	forecasts := &devices.Explanations{Backend: b, Explainer: o.Explainer}
-	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.Explainer}
+	forecasts := &devices.Explanations{Backend: b, Explainer: o.DHCP}
+	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.DHCP}
 	finding := &devices.Service{
 		Backend: b, Evaluator: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
-		AskReport: o.AskReport, Records: s.sources.Records, Rosters: &s.rosters,
+		AskReport: o.Host.AskReport, Records: s.sources.Records, Rosters: &s.rosters,
 	}
 	g := grpc.NewServer(append(first,
 		grpc.Creds(creds),
@@ -434,13 +354,13 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterCaptureServiceServer(g, messages)
 	adminv1.RegisterClusterServiceServer(g, s.members)
 	adminv1.RegisterLeaseServiceServer(g, &leases.Service{
-		Backend: b, Journal: o.Cluster, Stopping: ctx.Done(), Watches: s.watches, Recaller: o.Recaller,
+		Backend: b, Journal: o.Cluster, Stopping: ctx.Done(), Watches: s.watches, Recaller: o.DHCP,
 		Identify: finding.Identify,
 	})
 	adminv1.RegisterReservationServiceServer(g, s.sources.Records)
 	adminv1.RegisterSourceServiceServer(g, s.sources)
 	adminv1.RegisterConfigServiceServer(g, &configs.Service{
-		Backend: b, Snapshots: o.Cluster, Explainer: o.Explainer, Rehearsing: s.rehearsing,
+		Backend: b, Snapshots: o.Cluster, Explainer: o.DHCP, Rehearsing: s.rehearsing,
 	})
 	adminv1.RegisterAccessServiceServer(g, &accounts.Service{
 		Backend: b, Logins: s.logins, Journal: o.Cluster, Others: far,
@@ -452,7 +372,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
 	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Evaluator: s.finder})
-	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{Backend: b, Check: o.CheckZone, CheckKey: o.CheckKey})
+	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{Backend: b, Check: o.Host.CheckZone, CheckKey: o.Host.CheckKey})
 	adminv1.RegisterBackupServiceServer(g, &backups.Service{
 		Backend: b, Snapshots: o.Cluster, Memory: s.memory, Budget: &s.budget,
 	})

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/alarms"
 	"port67/storage"
@@ -64,9 +63,9 @@ func (s sharedSite) asks(c storage.Client, addr string, mode storage.Mode) {
 }
 
 // reports returns the findings about shared addresses with their remedies, and the subjects of the alarms.
-func (s sharedSite) reports(opt admin.Options) (findings, alarms []string) {
+func (s sharedSite) reports(answers admintest.Answers) (findings, alarms []string) {
 	s.t.Helper()
-	opt.Cluster = s.Cluster
+	opt := answers.For(s.Cluster)
 	resp, err := adminv1.NewDoctorServiceClient(serveWith(s.t, opt)).ListFindings(s.t.Context(), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		s.t.Fatal(err)
@@ -91,7 +90,7 @@ func (s sharedSite) reports(opt admin.Options) (findings, alarms []string) {
 
 func (s sharedSite) wantNone(when string) {
 	s.t.Helper()
-	if findings, alarms := s.reports(admin.Options{}); len(findings)+len(alarms) > 0 {
+	if findings, alarms := s.reports(admintest.Answers{}); len(findings)+len(alarms) > 0 {
 		s.t.Errorf("%s: got %q and %q, want nothing", when, findings, alarms)
 	}
 }
@@ -119,7 +118,7 @@ func TestShared_V4_085_NamesBothMachines(t *testing.T) {
 			s.asks(tt.b, tt.addr, first)
 			s.wantNone("after one change")
 			s.asks(tt.a, tt.addr, storage.Renewing)
-			findings, alarms := s.reports(admin.Options{})
+			findings, alarms := s.reports(admintest.Answers{})
 			if len(findings) != 1 || len(alarms) != 1 || alarms[0] != "shared address "+tt.addr {
 				t.Fatalf("got %q and %q, want one finding and one alarm", findings, alarms)
 			}
@@ -140,7 +139,7 @@ func TestShared_V4_085_NamesBothMachines(t *testing.T) {
 			if tt.a.Key != tt.b.Key { // A takeover is reported until the booking ends.
 				if tt.other != "" {
 					s.asks(tt.moved, tt.other, first)
-					if findings, _ := s.reports(admin.Options{}); len(findings) != 1 {
+					if findings, _ := s.reports(admintest.Answers{}); len(findings) != 1 {
 						t.Errorf("after the displaced machine has moved: got %q, want the finding", findings)
 					}
 				}
@@ -164,7 +163,7 @@ func TestShared_EarlierAddress(t *testing.T) {
 	s.asks(machine(2, ""), "10.67.1.6", storage.Selecting)
 	s.asks(machine(2, vm), "10.67.1.5", storage.Selecting)
 	s.asks(machine(1, vm), "10.67.1.5", storage.Renewing)
-	if findings, _ := s.reports(admin.Options{}); len(findings) != 1 {
+	if findings, _ := s.reports(admintest.Answers{}); len(findings) != 1 {
 		t.Errorf("got %q, want one finding", findings)
 	}
 }
@@ -180,7 +179,7 @@ func TestShared_ManyAreGrouped(t *testing.T) {
 		}
 		addr = addr.Next()
 	}
-	findings, alarms := s.reports(admin.Options{})
+	findings, alarms := s.reports(admintest.Answers{})
 	if len(findings) != 1 || len(findings[0]) > 1000 || !strings.Contains(findings[0], "2,000 addresses in 10.67.0.0/16") || len(alarms) != 1 {
 		t.Fatalf("got %d findings and %d alarms, want one of each: %.1500q", len(findings), len(alarms), findings)
 	}
@@ -195,9 +194,11 @@ func TestShared_SeenByAnotherNode(t *testing.T) {
 	for i, from := range []string{"fe80::1", "fe80::2"} {
 		seen.Machines[i] = storage.Sharer{Machine: lease.Machine{Client: c.Key}, LinkLocal: netip.MustParseAddr(from)}
 	}
-	opt := admin.Options{AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
-		return alarms.NodeReport{Shared: []storage.SharedAddress{seen}}, nil
-	}}
+	opt := admintest.Answers{
+		AskNode: func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
+			return alarms.NodeReport{Shared: []storage.SharedAddress{seen}}, nil
+		},
+	}
 	if findings, alarms := s.reports(opt); len(findings) != 1 || !strings.Contains(findings[0], "fe80::1 and fe80::2") || len(alarms) != 1 {
 		t.Errorf("got %q and %q, want one finding and one alarm", findings, alarms)
 	}

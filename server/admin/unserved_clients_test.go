@@ -153,7 +153,7 @@ func (s *relaySite) send(n byte, relay string, want outcome.Outcome, options ...
 // look returns the findings about clients, and the alarms.
 func (s *relaySite) look() (found []*adminv1.Finding, alarms map[string]string) {
 	s.t.Helper()
-	opt := admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), Sources: s}
+	opt := admintest.Answers{UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow()}.Fill(admin.Options{Cluster: s.Cluster, Sources: s})
 	resp, err := adminv1.NewDoctorServiceClient(serveWith(s.t, opt)).ListFindings(deadline(s.t), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		s.t.Fatal(err)
@@ -299,7 +299,9 @@ func TestUnserved_AllOnOffer(t *testing.T) {
 
 // An interface that is missing raises an alarm, and is found without examining any machine.
 func TestUnserved_Interface(t *testing.T) {
-	opt := admin.Options{Cluster: sample(t), Unserved: func() map[string]string { return map[string]string{"eth7": "it is gone"} }}
+	opt := admintest.Answers{
+		Unserved: func() map[string]string { return map[string]string{"eth7": "it is gone"} },
+	}.For(sample(t))
 	resp, err := adminv1.NewDoctorServiceClient(serveWith(t, opt)).ListFindings(deadline(t), &adminv1.ListFindingsRequest{})
 	if err != nil || found(resp, "n1 does not serve clients on eth7: it is gone") == nil {
 		t.Errorf("got %v, %v, want a finding about eth7", resp, err)

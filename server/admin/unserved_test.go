@@ -4,14 +4,16 @@ import (
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin"
+	"port67/server/admin/admintest"
 )
 
 // Both GetStatus and ExamineNode report an interface on which clients are not served.
 func TestStatus_UnservedInterfaces(t *testing.T) {
-	conn := serveWith(t, admin.Options{Cluster: sample(t), Unserved: func() map[string]string {
-		return map[string]string{"eth7": "it is not there"}
-	}})
+	conn := serveWith(t, admintest.Answers{
+		Unserved: func() map[string]string {
+			return map[string]string{"eth7": "it is not there"}
+		},
+	}.For(sample(t)))
 	client := adminv1.NewClusterServiceClient(conn)
 	status, err := client.GetStatus(t.Context(), &adminv1.GetStatusRequest{})
 	if err != nil {

@@ -85,9 +85,7 @@ func (s wishingRack) insist(first, last byte, want4, want6 outcome.Outcome) {
 // alarms returns the alarms about clients, with their severities.
 func (s wishingRack) alarms() (kinds, texts string) {
 	s.t.Helper()
-	conn := serveWith(s.t, admin.Options{
-		Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), Sources: s,
-	})
+	conn := serveWith(s.t, admintest.Answers{UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow()}.Fill(admin.Options{Cluster: s.Cluster, Sources: s}))
 	st, err := adminv1.NewClusterServiceClient(conn).GetStatus(deadline(s.t), &adminv1.GetStatusRequest{AllNodes: true})
 	if err != nil {
 		s.t.Fatal(err)

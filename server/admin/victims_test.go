@@ -88,9 +88,7 @@ func (s *relaySite) waitingNow() func() []waiting.Device {
 // verdict returns the alarms, and the number of devices without an address, on which all views must agree.
 func (s rack) verdict(peer alarms.AskNode) string {
 	s.t.Helper()
-	conn := serveWith(s.t, admin.Options{
-		Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), Sources: s, AskNode: peer,
-	})
+	conn := serveWith(s.t, admintest.Answers{UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), AskNode: peer}.Fill(admin.Options{Cluster: s.Cluster, Sources: s}))
 	st, err := adminv1.NewClusterServiceClient(conn).GetStatus(deadline(s.t), &adminv1.GetStatusRequest{AllNodes: true})
 	if err != nil {
 		s.t.Fatal(err)
@@ -359,6 +357,6 @@ subnets: [{prefix: 10.75.0.0/24, name: rack, pools: [{range: 10.75.0.10-10.75.0.
   {range: 10.75.0.197-10.75.0.198, name: a, classes: [a]}, {range: 10.75.0.199-10.75.0.200, name: b, classes: [b]}]}]`)
 	s.play(5, func(n byte) { s.send(n, rackAgent, outcome.Exhausted, 53, 1, 1, 60, 1, 'a') }, 0)
 	s.send(9, rackAgent, outcome.Exhausted, 53, 1, 1, 60, 1, 'b')
-	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow()},
+	wantRows(t, admintest.Answers{UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow()}.For(s.Cluster),
 		"CRITICAL Pool a of rack is full (5)", "WARNING Pool b of rack is full (1)")
 }

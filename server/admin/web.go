@@ -62,7 +62,7 @@ func (s *Server) enter(r *http.Request, person, account string) (*http.Cookie, e
 
 // notEntered counts and logs a refused sign-in.
 func (s *Server) notEntered(r *http.Request, err error) {
-	s.opt.Denied()
+	s.opt.Host.Denied()
 	s.opt.Log.WarnContext(r.Context(), "admin sign-in refused", "source", r.RemoteAddr, "error", err)
 }
 

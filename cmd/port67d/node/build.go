@@ -18,7 +18,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
-	"port67/server/admin/alarms"
 	"port67/server/admin/authz"
 	"port67/server/admin/sso"
 	"port67/server/boot/bootserver"
@@ -341,44 +340,17 @@ func (n *Node) openAdmin(messages *tap.Tap) (*admin.Server, error) {
 		Memory:      filepath.Join(s.Data, memoryFile),
 		Log:         n.log,
 
-		Site:         site.current,
-		Names:        s.AdminNames,
-		Certificates: n.cluster,
-		Identity:     n.cluster.identity,
-		SignIn:       provider,
+		Site:     site.current,
+		Names:    s.AdminNames,
+		Identity: n.cluster.identity,
+		SignIn:   provider,
 
-		Cluster:   n.cluster,
-		Restarter: n.cluster,
-		Leads:     n.cluster.Leads,
-		TakeOver:  n.cluster.TakeOver,
-		WayBack:   func() []string { return n.host.WayBack(n) },
-		AskNode:   n.askAlarms,
-		AskReport: n.cluster.AskReport,
-
-		Explainer:       explainer{n.server, n.listener, n.cluster, n.uplinks},
-		Recaller:        n.server,
-		Tap:             messages,
-		LastMessages:    n.seen.ask,
-		Sources:         n.sources,
-		Boot:            n.boot,
-		Unserved:        n.listener.Unserved,
-		UnservedClients: n.server.UnservedClients,
-		WaitingDevices:  n.server.WaitingDevices,
-		Foreign:         func() []alarms.ForeignServer { return foreignServers(n.server.ForeignServers()) },
-		SeenShared:      n.server.SeenShared,
-		Omissions:       n.server.Omissions,
-
-		Exchanges: n.exchanges,
-		Traffic:   n.traffic,
-		Work:      n.work,
-		Outputs:   n.outputs,
-		Denied:    n.counts.Denied,
-		Missed:    n.counts.Missed,
-
-		Examine:      n.examine,
-		CheckZone:    checkZone,
-		CheckKey:     checkKey,
-		TestReceiver: n.testReceiver,
+		Cluster: n.cluster,
+		DHCP:    adminDHCP{explainer{n.server, n.listener, n.cluster, n.uplinks}, n},
+		Host:    adminHost{n},
+		Sources: n.sources,
+		Boot:    n.boot,
+		Tap:     messages,
 	})
 }
 

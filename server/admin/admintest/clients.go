@@ -68,18 +68,25 @@ func (c *Cluster) storeOf(id storage.NodeID) *lastseen.Store {
 	return s.(*lastseen.Store)
 }
 
-// LastMessages implements admin.LastMessages.
+// LastMessages returns the messages that a node has received, for Answers.LastMessages.
 func (c *Cluster) LastMessages(_ context.Context, id storage.NodeID, q *lastseen.Query,
 ) ([]lastseen.Message, error) {
-	older := false
+	var off bool
 	c.Read(func(v storage.View) {
 		n, _ := v.Node(id)
-		older = n.Name == c.older
+		off = n.Name == c.noClients
 	})
-	if older {
-		return nil, errors.New("runs an earlier release")
+	if off {
+		return nil, errors.New("has history.clients: off in its node file")
 	}
 	return c.storeOf(id).Find(q), nil
+}
+
+// ForgetClients makes the named node one that remembers no messages of clients.
+func (c *Cluster) ForgetClients(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.noClients = name
 }
 
 // quietPorts implements the ports of a server that commits its commands, but sends and counts nothing.

@@ -18,6 +18,8 @@ import (
 	"port67/storage/history"
 	"port67/storage/lease"
 	"port67/storage/membership"
+	"port67/storage/membership/redundancy"
+	"port67/storage/noquorum"
 )
 
 // epoch is the wall time of lease.Genesis in the fake cluster. It is far in the future, so that output does
@@ -26,24 +28,25 @@ const epoch = 4_000_000_000
 
 // Cluster is a fake cluster as seen by one node, backed by a real State. It commits immediately.
 type Cluster struct {
-	mu       sync.Mutex
-	state    *storage.State
-	index    uint64
-	now      lease.Instant
-	stood    time.Duration // total time for which all nodes were down
-	leader   storage.NodeID
-	lost     error // returned by Propose and Barrier while the quorum is lost
-	failures []error
-	before   func()
-	past     []history.Entry // newest last
-	raw      []history.Raw   // the events of past, encoded
-	gaps     []history.Gap
-	noPast   bool
-	parted   string            // node whose state has diverged
-	older    string            // node that was just downgraded to the previous release
-	ails     map[string]string // reasons why nodes do not serve, by node name
-	entries  []storage.Entry
-	seen     sync.Map // the *lastseen.Store of each node, by its ID
+	mu        sync.Mutex
+	state     *storage.State
+	index     uint64
+	now       lease.Instant
+	stood     time.Duration // total time for which all nodes were down
+	leader    storage.NodeID
+	lost      error // returned by Propose and Barrier while the quorum is lost
+	failures  []error
+	before    func()
+	past      []history.Entry // newest last
+	raw       []history.Raw   // the events of past, encoded
+	gaps      []history.Gap
+	noPast    bool
+	parted    string            // node whose state has diverged
+	older     string            // node that was just downgraded to the previous release
+	noClients string            // node that remembers no messages of clients
+	ails      map[string]string // reasons why nodes do not serve, by node name
+	entries   []storage.Entry
+	seen      sync.Map // the *lastseen.Store of each node, by its ID
 	// Encode encodes an entry in the format of the log.
 	Encode func(storage.Entry) ([]byte, error)
 }
@@ -292,6 +295,14 @@ func (c *Cluster) Propose(_ context.Context, cmd storage.Command) (storage.Resul
 	return c.Apply(cmd)[0], nil
 }
 
+// ProposeAll commits the commands in one entry.
+func (c *Cluster) ProposeAll(_ context.Context, commands []storage.Command) ([]storage.Result, error) {
+	if err := c.trouble(); err != nil {
+		return nil, err
+	}
+	return c.Apply(commands...), nil
+}
+
 // Read calls f with the state locked.
 func (c *Cluster) Read(f func(storage.View)) {
 	c.mu.Lock()
@@ -454,6 +465,53 @@ func (c *Cluster) Drain(ctx context.Context, id storage.NodeID, drained bool) er
 	_, err := c.Propose(ctx, storage.DrainNode{ID: id, Drained: drained})
 	return err
 }
+
+// TakeOver refuses, because three voters have no half.
+func (c *Cluster) TakeOver(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error) {
+	_, why := redundancy.SiteOf(c.Status().Members).TakeOver()
+	return redundancy.TakeOverResult{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
+}
+
+// InstalledProgram returns the program that a member runs.
+func (c *Cluster) InstalledProgram(_ context.Context, id storage.NodeID) (string, uint32, error) {
+	var n storage.Node
+	c.Read(func(v storage.View) { n, _ = v.Node(id) })
+	return n.Version, n.Level, nil
+}
+
+// RestartNode succeeds if a change would, and changes nothing.
+func (c *Cluster) RestartNode(context.Context, storage.NodeID, bool) error { return c.trouble() }
+
+// RenewCertificate succeeds if a change would, and changes nothing.
+func (c *Cluster) RenewCertificate(context.Context, storage.NodeID) (time.Time, error) {
+	return certificateEnd(), c.trouble()
+}
+
+// AddAuthority succeeds if a change would, and changes nothing.
+func (c *Cluster) AddAuthority(context.Context, bool) error { return c.trouble() }
+
+// RetireAuthority succeeds if a change would, and changes nothing.
+func (c *Cluster) RetireAuthority(context.Context, bool) error { return c.trouble() }
+
+// Upper returns the current time, which the fake cluster always knows.
+func (c *Cluster) Upper() (lease.Instant, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.now, true
+}
+
+// InTouch reports whether the cluster has a quorum.
+func (c *Cluster) InTouch() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lost == nil
+}
+
+// NoQuorumCopy returns nil, because n1 serves no pinned addresses.
+func (*Cluster) NoQuorumCopy() *noquorum.Copy { return nil }
+
+// DiskTight returns false.
+func (*Cluster) DiskTight() bool { return false }
 
 // Wall converts an instant to wall time. As on a real node it locks the state, so calling it inside Read
 // deadlocks.

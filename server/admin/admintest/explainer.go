@@ -8,6 +8,7 @@ import (
 
 	"port67/internal/wallclock"
 	"port67/server"
+	"port67/server/admin"
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
 	"port67/storage"
@@ -23,7 +24,9 @@ type Explainer struct {
 }
 
 // Explainer returns an Explainer that uses the state of c.
-func (c *Cluster) Explainer() *Explainer {
+func (c *Cluster) Explainer() *Explainer { return newExplainer(c) }
+
+func newExplainer(c admin.Cluster) *Explainer {
 	return &Explainer{Server: server.New(server.Options{
 		Self: Self, Cluster: ClusterID, Reader: c, Timekeeper: timekeeper{c}, Clock: wallclock.System{},
 		Logger:      slog.New(slog.DiscardHandler),
@@ -31,7 +34,7 @@ func (c *Cluster) Explainer() *Explainer {
 	})}
 }
 
-// Recall implements admin.Recaller. Every client that can be asked to renew does so.
+// Recall implements leases.Recaller. Every client that can be asked to renew does so.
 func (*Explainer) Recall(_ context.Context, leases iter.Seq[lease.Lease], _ int,
 	tell func(*lease.Lease, outcome.Outcome) error,
 ) error {
@@ -47,7 +50,7 @@ func (*Explainer) Recall(_ context.Context, leases iter.Seq[lease.Lease], _ int,
 	return nil
 }
 
-// Served implements admin.Explainer.
+// Served implements api.Explainer.
 func (*Explainer) Served() []dhcp.Ingress {
 	return []dhcp.Ingress{{
 		IfIndex: 3, Interface: "eth0", Local: netip.MustParseAddr("10.67.0.2"), MTU: 1500,
@@ -55,29 +58,14 @@ func (*Explainer) Served() []dhcp.Ingress {
 	}}
 }
 
-// Trouble implements admin.Explainer.
+// Trouble implements api.Explainer.
 func (e *Explainer) Trouble() string { return e.Why }
 
-// timekeeper gives the server the time of a Cluster.
-type timekeeper struct{ c *Cluster }
+// Uplinks implements api.Explainer. Relay agents reach n1 on eth0, without a routed address.
+func (*Explainer) Uplinks() map[string][]netip.Addr { return nil }
 
-// Upper implements server.Timekeeper.
-func (t timekeeper) Upper() (lease.Instant, bool) {
-	t.c.mu.Lock()
-	defer t.c.mu.Unlock()
-	return t.c.now, true
-}
-
-// InTouch implements server.Timekeeper.
-func (t timekeeper) InTouch() bool {
-	t.c.mu.Lock()
-	defer t.c.mu.Unlock()
-	return t.c.lost == nil
-}
+// timekeeper gives the server the time of a cluster.
+type timekeeper struct{ admin.Cluster }
 
 // Leader implements server.Timekeeper.
-func (t timekeeper) Leader() storage.NodeID {
-	t.c.mu.Lock()
-	defer t.c.mu.Unlock()
-	return t.c.leader
-}
+func (t timekeeper) Leader() storage.NodeID { return t.Status().Leader }

@@ -1,16 +1,13 @@
 package admintest
 
 import (
-	"context"
 	"errors"
 	"net/netip"
 
-	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/dnsnames"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/receiver"
 	"port67/storage/zone"
 )
 
@@ -44,8 +41,8 @@ func (c *Cluster) AddZones() error {
 	}))
 }
 
-// CheckZone simulates the DNS servers of AddZones: the first accepts updates, and the second does not.
-func CheckZone(_ context.Context, z *config.Zone, _ *zone.Key) (out []dnsnames.ZoneCheck) {
+// checkZone simulates the DNS servers of AddZones: the first accepts updates, and the second does not.
+func checkZone(z *config.Zone) (out []dnsnames.ZoneCheck) {
 	for i, s := range z.Servers {
 		out = append(out, dnsnames.ZoneCheck{Server: s})
 		if i > 0 {
@@ -55,8 +52,8 @@ func CheckZone(_ context.Context, z *config.Zone, _ *zone.Key) (out []dnsnames.Z
 	return out
 }
 
-// TestReceiver simulates event receivers: webhooks succeed, and syslog connections are refused.
-func TestReceiver(_ context.Context, r *config.Receiver, _ *receiver.Key, _ *adminv1.Event) error {
+// testReceiver simulates event receivers: webhooks succeed, and syslog connections are refused.
+func testReceiver(r *config.Receiver) error {
 	if r.URL != "" {
 		return nil
 	}

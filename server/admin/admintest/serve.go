@@ -7,10 +7,18 @@ import (
 	"port67/server/admin"
 )
 
-// Serve runs an admin server until the test ends.
+// NewServer is admin.NewServer. Options without DHCP get the fakes of Answers.Fill.
+func NewServer(o admin.Options) (*admin.Server, error) {
+	if o.DHCP == nil {
+		o = Answers{}.Fill(o)
+	}
+	return admin.NewServer(o)
+}
+
+// Serve runs the result of NewServer until the test ends.
 func Serve(t testing.TB, o admin.Options) *admin.Server {
 	t.Helper()
-	s, err := admin.NewServer(o)
+	s, err := NewServer(o)
 	if err != nil {
 		t.Fatal(err)
 	}

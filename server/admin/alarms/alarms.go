@@ -45,10 +45,7 @@ func (fi *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, activ
 	alarms, measured := raised{}, []string{ImpairedCommits, impairedDisk, impairedDistance}
 	fi.addCluster(alarms, st, outlook)
 	addMembers(alarms, st)
-	var e Exchanges
-	if fi.Exchanges != nil {
-		e.Listener = fi.Exchanges().Listener
-	}
+	e := Exchanges{Listener: fi.Exchanges().Listener}
 	for _, i := range append(Impairments(fi.Backend, e), outlook.Impairments()...) {
 		a := i.alarm
 		if kindOf(a) == callsFail && kindOf(alarms["node "+a.GetNode()]) == nodeNotResponding {
@@ -130,9 +127,6 @@ func addUpgrade(alarms raised, nodes []*adminv1.Node, level uint32) {
 
 // addRecovery adds the alarm about a recovery after a restore, or completes the alarm about its closed pools.
 func (fi *Evaluator) addRecovery(alarms raised) {
-	if fi.Recovery == nil {
-		return
-	}
 	words, _, closed := fi.Recovery()
 	if words == "" {
 		return

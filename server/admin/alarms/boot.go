@@ -14,25 +14,16 @@ type BootServer interface {
 
 // BootFolder describes the boot files of this node. It returns nil if there is nothing to describe.
 func (fi *Evaluator) BootFolder() *adminv1.BootFolder {
-	if fi.Boot == nil {
-		return nil
-	}
 	return fi.Boot.Folder()
 }
 
 // BootFetches returns the last requests for boot files that this node has received from these addresses.
 func (fi *Evaluator) BootFetches(addresses []string) []*adminv1.BootFetch {
-	if fi.Boot == nil {
-		return nil
-	}
 	return fi.Boot.Fetches(addresses)
 }
 
 // BootImpairments returns an impairment if machines cannot boot from this node.
 func (fi *Evaluator) BootImpairments() []Impairment {
-	if fi.Boot == nil {
-		return nil
-	}
 	trouble, remedy := fi.Boot.Trouble()
 	if trouble == "" {
 		return nil

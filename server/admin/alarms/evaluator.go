@@ -32,7 +32,8 @@ type Exchanges struct {
 	Listener interface{ Contested() map[netip.Addr]string }
 }
 
-// Evaluator finds the problems of this node and its cluster. Each of its sources may be nil.
+// Evaluator finds the problems of this node and its cluster. admin.DHCP and admin.Host
+// describe its sources. Only ClosedPorts and Site may be nil.
 type Evaluator struct {
 	api.Backend
 	Sources         Sources
@@ -48,15 +49,13 @@ type Evaluator struct {
 	Omissions       func() []server.Omission
 	UnservedClients func() []server.UnservedClients
 	WaitingDevices  func() []waiting.Device
-	// Describe returns the interfaces and the site's certificate of this node. Serves is true if the node is
-	// meant to serve an interface.
+	// Describe returns the interfaces and the site's certificate of this node.
 	Describe func() *adminv1.ExamineNodeResponse
-	Serves   bool
 	// Site returns the site's certificate or nil. Site itself is nil if the node has no admin port.
 	Site func() (*tls.Certificate, error)
 	// Recovery describes the recovery after a restore, as GetStatusResponse does.
 	Recovery func() (words string, end *timestamppb.Timestamp, closedPools *uint32)
-	Memory   *localstore.Store // must not be nil
+	Memory   *localstore.Store
 
 	alarms        alarms
 	records       recordCache
@@ -76,9 +75,7 @@ func (fi *Evaluator) Report() (r NodeReport) {
 	}()
 	list, st := fi.UnservedReports(), fi.Cluster.Status()
 	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil), Site: fi.siteCertificate()}
-	if fi.WaitingDevices != nil {
-		r.Waiting = fi.WaitingDevices()
-	}
+	r.Waiting = fi.WaitingDevices()
 	own, last := fi.ownAlarms(&st, list), fi.alarms.last()
 	for _, subject := range last.contested {
 		own.add(last.Alarm(subject))

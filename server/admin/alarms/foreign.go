@@ -20,7 +20,7 @@ func (fi *Evaluator) foreignServers() (out []ForeignServer) {
 			out = append(out, f)
 		}
 	}
-	if len(out) == 0 || fi.Describe == nil {
+	if len(out) == 0 {
 		return out
 	}
 	interfaces, unserved := fi.Describe().GetInterfaces(), map[string]bool{}

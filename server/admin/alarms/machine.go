@@ -54,11 +54,9 @@ func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 	fi.addDisk(alarms, st, self)
 	addLostFolder(alarms, st, self)
 	fi.addOutputs(alarms, self)
-	if fi.Describe != nil {
-		x := fi.Describe()
-		fi.addInterfaces(alarms, st, x)
-		fi.addCertificates(alarms, x)
-	}
+	x := fi.Describe()
+	fi.addInterfaces(alarms, st, x)
+	fi.addCertificates(alarms, x)
 	for _, a := range alarms {
 		a.SeenBy = []string{self}
 	}
@@ -67,9 +65,6 @@ func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 
 // addOutputs adds an alarm for each optional output that this node cannot write.
 func (fi *Evaluator) addOutputs(alarms raised, self string) {
-	if fi.Outputs == nil {
-		return
-	}
 	all := map[string]error{"history of alarms": fi.Memory.Err()}
 	maps.Copy(all, fi.Outputs())
 	for name, err := range all {
@@ -84,9 +79,6 @@ func (fi *Evaluator) addOutputs(alarms raised, self string) {
 // addForeign adds the other DHCP servers whose replies this node has seen. addUnserved adds the servers that
 // only clients name.
 func (fi *Evaluator) addForeign(alarms raised, self string) {
-	if fi.Foreign == nil {
-		return
-	}
 	for _, f := range fi.foreignServers() {
 		a := &Alarm{
 			Subject: "DHCP server " + f.Addr.String(), Node: self,
@@ -164,7 +156,7 @@ func (fi *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *admi
 		}))
 	}
 	allFailed := len(working) == 0 && len(x.GetInterfaces()) > 0
-	if !fi.Serves || st.Revision == 0 || allFailed {
+	if st.Revision == 0 || allFailed {
 		return
 	}
 	nodes, subnets := NodesOf(*st), fi.subnetsOf(working)
@@ -186,9 +178,6 @@ func (fi *Evaluator) addCertificates(alarms raised, x *adminv1.ExamineNodeRespon
 	self := x.GetNodeName()
 	if faults := checks.SiteCertificate(x, time.Now()); len(faults) > 0 {
 		alarms.add(siteCertificate.of(self, alarmAbout("site certificate of "+self, self, faults)))
-	}
-	if fi.Identity == nil {
-		return
 	}
 	cert, _, err := fi.Identity()
 	if err != nil || cert.Leaf == nil {

@@ -49,7 +49,7 @@ func (ask AskNode) All(ctx context.Context, st *membership.Status) map[storage.N
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for i := range st.Members {
-		if m := &st.Members[i]; ask != nil && m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
+		if m := &st.Members[i]; m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
 			calls.Go(func() {
 				report, err := ask(ctx, m.Node.ID)
 				report.arrived = time.Now()

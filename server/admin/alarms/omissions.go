@@ -15,9 +15,6 @@ const OmissionRemedy = "shorten the option, restrict other options to the classe
 
 // OmittedOptions describes the options that did not fit into replies of this node, one entry per option.
 func (fi *Evaluator) OmittedOptions() (out []*adminv1.Impairment) {
-	if fi.Omissions == nil {
-		return nil
-	}
 	var first []server.Omission
 	var replies, links [256]uint64
 	for _, o := range fi.Omissions() {

@@ -65,7 +65,7 @@ func (fi *Evaluator) Outlook(st *membership.Status, maxAge time.Duration) *Outlo
 	o.Quorate, o.now = st.LossesBearable >= 0 && o.HasQuorum(0), o.Serving(0)
 	var c *config.Compiled
 	fi.Cluster.Read(func(v storage.View) { c = v.Config() })
-	if c == nil || fi.Sources == nil {
+	if c == nil {
 		return o
 	}
 	o.Segments, o.noQuorum = coverage.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), noQuorumSubnets(c)

@@ -35,10 +35,8 @@ type SharedAddress struct {
 }
 
 // seen returns the evidence of clones that this node and the nodes in reports have outside the log.
-func (fi *Evaluator) seen(reports map[storage.NodeID]*NodeReport) (all []storage.SharedAddress) {
-	if fi.SeenShared != nil {
-		all = fi.SeenShared()
-	}
+func (fi *Evaluator) seen(reports map[storage.NodeID]*NodeReport) []storage.SharedAddress {
+	all := fi.SeenShared()
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		if r := reports[id]; r != nil {
 			all = append(all, r.Shared...)

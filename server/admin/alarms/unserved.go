@@ -34,24 +34,20 @@ type unservedReport struct {
 	// reason is the same for all clients and at all times. detail may be empty.
 	reason, detail, remedy string
 	suggested              netip.Prefix // the probable prefix of a link without a subnet; may be invalid
-	// severity follows from the waiting devices. It is unspecified if they are unknown.
+	// severity follows from the waiting devices. It is unspecified for the clients of another server.
 	severity adminv1.AlarmSeverity
 }
 
-// UnservedReports describes the result of list, which may be nil.
+// UnservedReports describes the clients that get no address from this node.
 func (fi *Evaluator) UnservedReports() (out []unservedReport) {
-	c, list := fi.Cluster, fi.UnservedClients
-	if list == nil {
-		return nil
-	}
-	all := list()
+	all := fi.UnservedClients()
 	victims := waiting.ByCause(fi.victimsIn(nil))
 	for i := range all {
 		r := unservedReport{UnservedClients: &all[i]}
-		if fi.WaitingDevices != nil && r.Outcome != outcome.OtherServer {
+		if r.Outcome != outcome.OtherServer {
 			r.severity = severityFor(victims[waiting.Cause(r.UnservedCause)])
 		}
-		c.Read(r.describe)
+		fi.Cluster.Read(r.describe)
 		if r.reason != "" {
 			out = append(out, r)
 		}

@@ -18,10 +18,8 @@ const (
 )
 
 // victimsIn combines the waiting devices of this node with those in the reports of other nodes.
-func (fi *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) (devices []waiting.Device) {
-	if fi.WaitingDevices != nil {
-		devices = fi.WaitingDevices()
-	}
+func (fi *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) []waiting.Device {
+	devices := fi.WaitingDevices()
 	for _, r := range reports {
 		if r != nil {
 			devices = slices.Concat(devices, r.Waiting)

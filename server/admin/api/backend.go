@@ -27,9 +27,8 @@ const (
 
 // Backend holds the dependencies that all services share.
 type Backend struct {
-	Cluster AuditedCluster
-	Log     *slog.Logger
-	// LastMessages may be nil.
+	Cluster      AuditedCluster
+	Log          *slog.Logger
 	LastMessages LastMessages
 }
 

@@ -10,12 +10,6 @@ import (
 	"port67/storage/lease"
 )
 
-// timekeeper is a cluster that can tell whether this node knows the current cluster time.
-type timekeeper interface {
-	InTouch() bool
-	Upper() (lease.Instant, bool)
-}
-
 // Calendar returns the calendar that dates the instants before end. Later instants are dated by their
 // distance from now, with Cluster.Wall (design/time.md#dates).
 func (b Backend) Calendar() (c *lease.Calendar, end lease.Instant) {
@@ -23,8 +17,8 @@ func (b Backend) Calendar() (c *lease.Calendar, end lease.Instant) {
 	if c == nil {
 		return nil, 0
 	}
-	if node, ok := b.Cluster.Cluster.(timekeeper); ok && node.InTouch() {
-		if _, current := node.Upper(); current {
+	if b.Cluster.InTouch() {
+		if _, current := b.Cluster.Upper(); current {
 			return c, c.SteadySince()
 		}
 	}

@@ -54,9 +54,6 @@ func AskLastMessages(ctx context.Context, b Backend, q *lastseen.Query,
 // the reasons.
 func AskLastMessagesOfEach(ctx context.Context, b Backend, q *lastseen.Query,
 ) (found []nodeMessages, missing []string) {
-	if b.LastMessages == nil {
-		return nil, nil
-	}
 	st := b.Cluster.Status()
 	members := slices.DeleteFunc(st.Members, func(m membership.Member) bool { return m.Node.Removed })
 	lists, errs := make([][]lastseen.Message, len(members)), make([]error, len(members))

@@ -13,7 +13,6 @@ import (
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/membership"
-	"port67/storage/noquorum"
 )
 
 // Awaited returns the names of the members that cannot confirm a change now.
@@ -117,11 +116,7 @@ func formatAddresses(all []netip.Addr) string {
 // Served returns b for a call that reads this node's own copy. If the node serves alone after a restart, the
 // result reads the state from which it serves, because the state that it has applied is old or empty.
 func (b Backend) Served() Backend {
-	node, ok := b.Cluster.Cluster.(interface{ NoQuorumCopy() *noquorum.Copy })
-	if !ok {
-		return b
-	}
-	if c := node.NoQuorumCopy(); c != nil && b.Cluster.Status().Unapplied > 0 {
+	if c := b.Cluster.NoQuorumCopy(); c != nil && b.Cluster.Status().Unapplied > 0 {
 		b.Cluster.Cluster = fixedState{b.Cluster.Cluster, c.View()}
 	}
 	return b

@@ -19,7 +19,7 @@ import (
 // so that each node authenticates the caller itself. A certificate cannot be forwarded.
 type PeerDialer struct {
 	Cluster  AuditedCluster
-	Identity func() (tls.Certificate, *x509.CertPool, error) // nil: other nodes cannot be called
+	Identity func() (tls.Certificate, *x509.CertPool, error)
 }
 
 // ErrNoToken explains why a caller without a token gets results from only one node.
@@ -52,11 +52,8 @@ func (o *PeerDialer) Dial(ctx context.Context, to *storage.Node) (context.Contex
 
 // Connect returns an unauthenticated connection to another node.
 func (o *PeerDialer) Connect(to *storage.Node) (*grpc.ClientConn, error) {
-	switch {
-	case to.AdminAddr == "":
+	if to.AdminAddr == "" {
 		return nil, errors.New("it has no admin.listen in its node file")
-	case o.Identity == nil:
-		return nil, ErrNoToken
 	}
 	_, authority, err := o.Identity()
 	if err != nil {

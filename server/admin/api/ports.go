@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
 	"port67/server"
@@ -12,12 +13,14 @@ import (
 	"port67/storage/history"
 	"port67/storage/lease"
 	"port67/storage/membership"
+	"port67/storage/noquorum"
 )
 
 // Cluster is the part of the cluster that every service needs. admin.Cluster describes the methods of this
 // interface and of the other parts.
 type Cluster interface {
 	Propose(ctx context.Context, c storage.Command) (storage.Result, error)
+	ProposeAll(ctx context.Context, commands []storage.Command) ([]storage.Result, error)
 	Read(f func(storage.View))
 	Barrier(ctx context.Context) error
 	Self() storage.NodeID
@@ -25,6 +28,9 @@ type Cluster interface {
 	Compare(ctx context.Context) (index uint64, digests map[storage.NodeID][32]byte,
 		levels map[storage.NodeID]uint32)
 	Wall(i lease.Instant) time.Time
+	Upper() (lease.Instant, bool)
+	InTouch() bool
+	NoQuorumCopy() *noquorum.Copy
 }
 
 // Journal is this node's record of past events.
@@ -45,6 +51,8 @@ type Explainer interface {
 	Explain6(ctx context.Context, in server.Datagram) *explain.OfIPv6
 	// Served returns the ingress of each interface on which clients are served.
 	Served() []dhcp.Ingress
+	// Uplinks returns the interfaces through which relay agents reach this node, each with its addresses there.
+	Uplinks() map[string][]netip.Addr
 	// Trouble returns the reason why this node currently answers no clients, or "" if it answers them.
 	Trouble() string
 }

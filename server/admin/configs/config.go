@@ -36,7 +36,7 @@ type Service struct {
 	adminv1.UnimplementedConfigServiceServer
 	api.Backend
 	Snapshots api.Snapshots
-	Explainer api.Explainer // may be nil
+	Explainer api.Explainer
 	// Rehearsing is a semaphore that allows one rehearsal at a time.
 	Rehearsing chan struct{}
 	// compared is the text of the latest diff. It is usually applied next, and a large text is slow to parse.

@@ -18,7 +18,7 @@ func (s *Service) messages(ctx context.Context) (all []change.Message, missing [
 	st, seed, places := s.Cluster.Status(), maphash.MakeSeed(), map[uint64]int{}
 	for i := range st.Members {
 		member, known := &st.Members[i], len(all)
-		if member.Node.Removed || s.LastMessages == nil {
+		if member.Node.Removed {
 			continue
 		}
 		asking, release := memlimit.Step(ctx)

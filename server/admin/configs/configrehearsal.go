@@ -156,9 +156,7 @@ func (s *Service) rehearse(ctx context.Context, old, next *config.Config, ended 
 	}
 	memlimit.Economize(ctx)
 	o := change.Options{Config: next, Commands: ended.deletions(""), Now: time.Now(), Messages: messages}
-	if s.Explainer != nil {
-		o.Served = s.Explainer.Served()
-	}
+	o.Served = s.Explainer.Served()
 	turns, err := newNetworkTurns()
 	if err != nil {
 		return nil, nil, err

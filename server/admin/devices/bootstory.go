@@ -29,7 +29,7 @@ const (
 // servesBootFiles reports whether any node may have received requests for boot files.
 func (s *Service) servesBootFiles() (used bool) {
 	s.Cluster.Read(func(v storage.View) { used = boot.Used(v) })
-	return used || s.Evaluator.Boot != nil && s.Evaluator.Boot.Serves()
+	return used || s.Evaluator.Boot.Serves()
 }
 
 // addBoot adds the device's last requests for boot files, from all nodes that respond within a second.

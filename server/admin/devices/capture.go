@@ -34,9 +34,6 @@ func (s *Captures) CaptureMessages(req *adminv1.CaptureMessagesRequest,
 	if err != nil {
 		return api.StatusOf(err)
 	}
-	if s.Tap == nil {
-		return api.StatusOf(api.ErrState("NOT_SERVING", "node", "this node does not serve clients"))
-	}
 	c, err := s.Tap.Capture(wanted)
 	if err != nil {
 		return api.StatusOf(api.ErrReason(codes.ResourceExhausted, api.ReasonOverloaded, err.Error()+
@@ -44,10 +41,8 @@ func (s *Captures) CaptureMessages(req *adminv1.CaptureMessagesRequest,
 	}
 	defer c.Close()
 	first := &adminv1.CaptureMessagesResponse{NodeName: s.SelfName()}
-	if s.Explainer != nil {
-		for _, in := range s.Explainer.Served() {
-			first.Interfaces = append(first.Interfaces, in.Interface)
-		}
+	for _, in := range s.Explainer.Served() {
+		first.Interfaces = append(first.Interfaces, in.Interface)
 	}
 	if err := stream.Send(first); err != nil {
 		return err

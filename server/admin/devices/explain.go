@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/api"
@@ -38,9 +36,6 @@ func (s *Explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 // explain implements Explain. If of is not nil, its last messages and leases are not looked up again.
 func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest, of *device,
 ) (*adminv1.ExplainResponse, error) {
-	if s.Explainer == nil {
-		return nil, &api.CallError{Code: codes.Unimplemented, Text: "this node serves no clients"}
-	}
 	var conf *config.Compiled
 	var own []netip.Addr
 	s.Cluster.Read(func(v storage.View) {

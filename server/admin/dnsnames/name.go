@@ -28,7 +28,7 @@ type Service struct {
 	adminv1.UnimplementedNameServiceServer
 	api.Backend
 	Check    func(context.Context, *config.Zone, *zone.Key) []ZoneCheck
-	CheckKey func(zone.Key) error // may be nil
+	CheckKey func(zone.Key) error
 }
 
 // ListNames returns a page of names, sorted by address. All names of one address are on the same page.

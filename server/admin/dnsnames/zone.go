@@ -67,8 +67,6 @@ func (s *Service) CheckZone(ctx context.Context, req *adminv1.CheckZoneRequest,
 	case found == nil:
 		return nil, api.ErrNotFound("zone", name, "not listed under ddns-zones in the configuration: dhcpctl zone "+
 			"list shows the configured zones")
-	case s.Check == nil:
-		return nil, api.ErrState("STATE", name, "zone "+name+": this node cannot query DNS servers")
 	}
 	resp := &adminv1.CheckZoneResponse{}
 	for _, c := range s.Check(ctx, found, key) {
@@ -118,10 +116,8 @@ func (s *Service) PutZoneKey(ctx context.Context, req *adminv1.PutZoneKeyRequest
 	if why := k.Wrong(); why != "" {
 		return nil, api.ErrField("key", "%s", why)
 	}
-	if s.CheckKey != nil {
-		if err := s.CheckKey(k); err != nil {
-			return nil, api.ErrField("key", "%v", err)
-		}
+	if err := s.CheckKey(k); err != nil {
+		return nil, api.ErrField("key", "%v", err)
 	}
 	resp := &adminv1.PutZoneKeyResponse{}
 	if err := s.Read(ctx, false, func(v storage.View) { resp.Key = keyOf(v, &k) }); err != nil {

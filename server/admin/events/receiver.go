@@ -110,8 +110,6 @@ func (s *Service) TestReceiver(ctx context.Context, req *adminv1.TestReceiverReq
 		return nil, err
 	case r == nil:
 		return nil, errNoReceiver(req.GetName())
-	case s.Test == nil:
-		return nil, api.ErrState("STATE", r.Name, "receiver "+r.Name+": this node sends no events")
 	}
 	now := time.Now()
 	resp := &adminv1.TestReceiverResponse{}

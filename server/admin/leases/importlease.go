@@ -60,27 +60,13 @@ func (s *Service) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesReq
 	return resp, nil
 }
 
-// proposeAll proposes the commands together. The interface of a cluster is promised to other programs, so
-// that method is optional.
+// proposeAll proposes the commands together. ImportLeases writes one audit record for all of them.
 func (s *Service) proposeAll(ctx context.Context, takes []storage.TakeLease) ([]storage.Result, error) {
 	commands := make([]storage.Command, len(takes))
 	for i, c := range takes {
 		commands[i] = c
 	}
-	if node, ok := s.Cluster.Cluster.(interface {
-		ProposeAll(context.Context, []storage.Command) ([]storage.Result, error)
-	}); ok {
-		return node.ProposeAll(ctx, commands)
-	}
-	var results []storage.Result
-	for _, c := range commands {
-		r, err := s.Cluster.Propose(ctx, c)
-		if err != nil {
-			return nil, err
-		}
-		results = append(results, r)
-	}
-	return results, nil
+	return s.Cluster.ProposeAll(ctx, commands)
 }
 
 // importedResult converts the result of importing one lease.

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
@@ -44,9 +43,6 @@ func (s *Service) renew(ctx context.Context, req *adminv1.RenewLeasesRequest,
 	}
 	if err := api.Allowed(ctx, within); err != nil {
 		return err
-	}
-	if s.Recaller == nil {
-		return &api.CallError{Code: codes.Unimplemented, Text: "this node serves no clients"}
 	}
 	if err := s.Barrier(ctx); err != nil {
 		return err

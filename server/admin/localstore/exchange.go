@@ -25,12 +25,11 @@ const (
 
 // Run saves and copies notes until ctx ends. It saves nothing while optional files must not grow.
 func (s *Store) Run(ctx context.Context) error {
-	disk, hasDisk := s.Cluster.(interface{ DiskTight() bool })
 	for round := 0; wallclock.Sleep(ctx, savePause); round++ {
 		if round%copyEvery == 0 {
 			s.Exchange(ctx)
 		}
-		if !hasDisk || !disk.DiskTight() {
+		if !s.Cluster.DiskTight() {
 			_ = s.save(false) // It logs its error.
 		}
 	}

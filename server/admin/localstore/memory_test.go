@@ -22,6 +22,7 @@ import (
 type pair struct{}
 
 func (pair) Self() storage.NodeID { return "self" }
+func (pair) DiskTight() bool      { return false }
 
 func (pair) Status() membership.Status {
 	return membership.Status{Members: []membership.Member{{Node: storage.Node{ID: "other"}, Alive: true}}}

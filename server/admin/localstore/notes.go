@@ -53,6 +53,7 @@ type Store struct {
 	Cluster interface {
 		Self() storage.NodeID
 		Status() membership.Status
+		DiskTight() bool
 	}
 	Ask func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
 	Log *slog.Logger

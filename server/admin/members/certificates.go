@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/certs"
@@ -33,9 +32,6 @@ type Certificates interface {
 
 // describeSite adds the condition of the site's certificate to resp.
 func (s *Service) describeSite(resp *adminv1.ExamineNodeResponse) {
-	if s.Site == nil {
-		return
-	}
 	cert, err := s.Site()
 	if cert != nil {
 		resp.SiteCertificateExpireTime = timestamppb.New(cert.Leaf.NotAfter)
@@ -63,17 +59,9 @@ func missingIssuer(cert *tls.Certificate) string {
 	return cert.Leaf.Issuer.String()
 }
 
-// errNoCertificates is the error of a server without Options.Certificates.
-func errNoCertificates() error {
-	return api.ErrReason(codes.Unimplemented, api.ReasonRefused, "this server cannot change certificates")
-}
-
 // RenewCertificate gives a node a new key and certificate.
 func (s *Service) RenewCertificate(ctx context.Context, req *adminv1.RenewCertificateRequest,
 ) (*adminv1.RenewCertificateResponse, error) {
-	if s.Certificates == nil {
-		return nil, errNoCertificates()
-	}
 	resp := &adminv1.RenewCertificateResponse{}
 	n, err := s.change(ctx, req.GetNode(), "renew certificate", req.GetValidateOnly(), silenceRefusal,
 		func(ctx context.Context, id storage.NodeID) error {
@@ -152,9 +140,6 @@ func (s *Service) RetireAuthority(ctx context.Context, req *adminv1.RetireAuthor
 func (s *Service) changeAuthority(ctx context.Context, subject string, validateOnly bool,
 	change func(Certificates, context.Context, bool) error,
 ) error {
-	if s.Certificates == nil {
-		return errNoCertificates()
-	}
 	if validateOnly {
 		ctx, cancel := context.WithTimeout(ctx, api.BarrierTime)
 		defer cancel()

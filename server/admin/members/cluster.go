@@ -26,7 +26,6 @@ import (
 	"port67/storage"
 	"port67/storage/force"
 	"port67/storage/lease"
-	"port67/storage/membership/redundancy"
 )
 
 const (
@@ -51,11 +50,9 @@ type Service struct {
 	WayBack      func() []string
 	Activity     *activity.Recorder
 	AskReport    AskReport
-	Restarter    Restarter // may be nil
-	TakeOverFunc func(context.Context, redundancy.TakeOverRequest) (redundancy.TakeOverResult, error)
-
-	Certificates Certificates                     // may be nil
-	Site         func() (*tls.Certificate, error) // may be nil
+	Restarter    Restarter
+	Certificates Certificates
+	Site         func() (*tls.Certificate, error)
 
 	expiry expiryCache
 }
@@ -83,11 +80,8 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		LevelCommon:  levelSupportOf(st).common,
 		Nodes:        alarms.NodesOf(st),
 	}
-	var e alarms.Exchanges
-	if s.Evaluator.Exchanges != nil {
-		e = s.Evaluator.Exchanges()
-		resp.Exchanges, resp.Answers, resp.AnswerTime = e.Ended, e.Answered, durationpb.New(e.AnswerTime)
-	}
+	e := s.Evaluator.Exchanges()
+	resp.Exchanges, resp.Answers, resp.AnswerTime = e.Ended, e.Answered, durationpb.New(e.AnswerTime)
 	ahead := s.Evaluator.Outlook(&st, alarms.FreshForOperators)
 	resp.Losses, resp.UnjudgedSubnets = ahead.Losses(), ahead.Unjudged
 	if st.Yields {
@@ -112,7 +106,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	resp.SharedAddresses = alarms.GroupShared(s.Evaluator.SharedAddresses(reports))
 	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.Recovery()
 	resp.AddressLossTime, resp.AddressLoss = s.addressLoss(&st)
-	if st.LossesBearable < 0 && s.WayBack != nil {
+	if st.LossesBearable < 0 {
 		resp.RebuildCommands = s.WayBack()
 		resp.WayBack = resp.RebuildCommands
 	}
@@ -181,9 +175,6 @@ func (s *Service) ListForeignServers(ctx context.Context, req *adminv1.ListForei
 	if n, err := s.node(resp.NodeName); err == nil {
 		resp.NodeName = n.GetName()
 	}
-	if s.Evaluator.Foreign == nil {
-		return resp, nil
-	}
 	list := s.Evaluator.Foreign()
 	for i := range list {
 		f := &list[i]
@@ -211,9 +202,6 @@ func (s *Service) GetTraffic(ctx context.Context, req *adminv1.GetTrafficRequest
 	if finished, err := s.fromOther(ctx, req.GetNode(), peerv1.ReportRequest_TRAFFIC, resp); finished {
 		return resp, err
 	}
-	if s.Traffic == nil {
-		return resp, nil
-	}
 	for _, t := range s.Traffic() {
 		resp.Traffic = append(resp.Traffic, &adminv1.Traffic{
 			Type: t.Type, Outcome: t.Outcome, Messages: t.Messages,
@@ -234,15 +222,13 @@ func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeReque
 	resp.OmittedOptions, resp.Boot = s.Evaluator.OmittedOptions(), s.Evaluator.BootFolder()
 	resp.RefusedValues = append(s.Evaluator.RefusedValues(), reservations.Findings(s.Cluster.Read)...)
 	resp.ReplacingAuthority = len(s.authorities()) > 1
-	if s.Examine != nil {
-		x, err := s.Examine()
-		if err != nil {
-			return nil, api.ErrState("DISK", "node", err.Error())
-		}
-		resp.DataFolder, resp.FreeBytes, resp.TotalBytes = x.DataFolder, x.FreeBytes, x.TotalBytes
-		resp.SyncTime = durationpb.New(x.SyncTime)
-		resp.CertificateExpireTime, resp.Time = timestamppb.New(x.CertificateExpires), timestamppb.New(x.Time)
+	x, err := s.Examine()
+	if err != nil {
+		return nil, api.ErrState("DISK", "node", err.Error())
 	}
+	resp.DataFolder, resp.FreeBytes, resp.TotalBytes = x.DataFolder, x.FreeBytes, x.TotalBytes
+	resp.SyncTime = durationpb.New(x.SyncTime)
+	resp.CertificateExpireTime, resp.Time = timestamppb.New(x.CertificateExpires), timestamppb.New(x.Time)
 	return resp, nil
 }
 
@@ -251,19 +237,17 @@ func (s *Service) Describe() *adminv1.ExamineNodeResponse {
 	resp := &adminv1.ExamineNodeResponse{
 		NodeName: s.SelfName(), Time: timestamppb.Now(), Interfaces: s.unservedInterfaces(),
 	}
-	if s.Explainer != nil {
-		for _, in := range s.Explainer.Served() {
-			if slices.ContainsFunc(resp.Interfaces, func(i *adminv1.ServedInterface) bool {
-				return i.GetName() == in.Interface
-			}) {
-				continue
-			}
-			served := &adminv1.ServedInterface{Name: in.Interface}
-			for _, p := range slices.Concat(in.Prefixes, in.Prefixes6) {
-				served.Prefixes = append(served.Prefixes, p.String())
-			}
-			resp.Interfaces = append(resp.Interfaces, served)
+	for _, in := range s.Explainer.Served() {
+		if slices.ContainsFunc(resp.Interfaces, func(i *adminv1.ServedInterface) bool {
+			return i.GetName() == in.Interface
+		}) {
+			continue
 		}
+		served := &adminv1.ServedInterface{Name: in.Interface}
+		for _, p := range slices.Concat(in.Prefixes, in.Prefixes6) {
+			served.Prefixes = append(served.Prefixes, p.String())
+		}
+		resp.Interfaces = append(resp.Interfaces, served)
 	}
 	s.describeUplinks(resp)
 	s.describeSite(resp)
@@ -273,9 +257,6 @@ func (s *Service) Describe() *adminv1.ExamineNodeResponse {
 // unservedInterfaces returns the interfaces on which this node should serve clients but does not, sorted by
 // name.
 func (s *Service) unservedInterfaces() []*adminv1.ServedInterface {
-	if s.Evaluator.Unserved == nil {
-		return nil
-	}
 	why := s.Evaluator.Unserved()
 	var out []*adminv1.ServedInterface
 	for _, name := range slices.Sorted(maps.Keys(why)) {

@@ -14,13 +14,6 @@ import (
 	"port67/storage/noquorum"
 )
 
-// noQuorumNode is the part of a real node that decides its answers without a quorum. Package server uses the
-// same methods.
-type noQuorumNode interface {
-	Upper() (lease.Instant, bool)
-	NoQuorumCopy() *noquorum.Copy
-}
-
 // expiryCache holds the result of firstExpiry. The state does not change without a quorum, so the leases are
 // not read again for each status.
 type expiryCache struct {
@@ -33,18 +26,17 @@ type expiryCache struct {
 // addressLoss returns the time from which clients can lose their addresses while this node has no quorum, or
 // nil, and the explanation (design/admin.md#the-first-loss-of-an-address).
 func (s *Service) addressLoss(st *membership.Status) (*timestamppb.Timestamp, string) {
-	node, ok := s.Cluster.Cluster.(noQuorumNode)
-	if !ok || st.LossesBearable >= 0 {
+	if st.LossesBearable >= 0 {
 		return nil, ""
 	}
-	if s.Explainer != nil && s.Explainer.Trouble() != "" {
+	if s.Explainer.Trouble() != "" {
 		return nil, "unknown, because this node serves no clients: ask another node"
 	}
-	if _, bounded := node.Upper(); !bounded {
+	if _, bounded := s.Cluster.Upper(); !bounded {
 		return nil, "unknown, possibly already: this node has lost the cluster time, as after a restart, so it " +
 			"renews no lease from a pool"
 	}
-	first := s.firstExpiry(st.AppliedIndex, node.NoQuorumCopy())
+	first := s.firstExpiry(st.AppliedIndex, s.Cluster.NoQuorumCopy())
 	if first == lease.Never {
 		return nil, "none expected: this node knows no lease that will expire"
 	}

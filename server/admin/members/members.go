@@ -14,6 +14,7 @@ import (
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/membership"
+	"port67/storage/membership/redundancy"
 )
 
 // refusalFunc returns why a change of the member id would be refused, or "". It judges by this node's view
@@ -197,4 +198,5 @@ type membershipChanges interface {
 	RemoveNode(ctx context.Context, id storage.NodeID) error
 	Transfer(ctx context.Context, id storage.NodeID) error
 	Drain(ctx context.Context, id storage.NodeID, drained bool) error
+	TakeOver(ctx context.Context, req redundancy.TakeOverRequest) (redundancy.TakeOverResult, error)
 }

@@ -20,9 +20,6 @@ type Restarter interface {
 // ListPrograms returns the program that each member would run after a restart.
 func (s *Service) ListPrograms(ctx context.Context, req *adminv1.ListProgramsRequest,
 ) (*adminv1.ListProgramsResponse, error) {
-	if s.Restarter == nil {
-		return s.UnimplementedClusterServiceServer.ListPrograms(ctx, req)
-	}
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
 	resp := &adminv1.ListProgramsResponse{}
@@ -44,9 +41,6 @@ func (s *Service) ListPrograms(ctx context.Context, req *adminv1.ListProgramsReq
 // RestartNode makes a node drain and exit, so that its service manager starts the installed program.
 func (s *Service) RestartNode(ctx context.Context, req *adminv1.RestartNodeRequest,
 ) (*adminv1.RestartNodeResponse, error) {
-	if s.Restarter == nil {
-		return s.UnimplementedClusterServiceServer.RestartNode(ctx, req)
-	}
 	restart := func(ctx context.Context, id storage.NodeID) error {
 		return s.Restarter.RestartNode(ctx, id, req.GetValidateOnly())
 	}

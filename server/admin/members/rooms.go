@@ -2,7 +2,6 @@ package members
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -98,12 +97,9 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 // TakeOver continues the cluster with half of its voters.
 func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 ) (*adminv1.TakeOverResponse, error) {
-	if s.TakeOverFunc == nil {
-		return nil, fmt.Errorf("%w: this node cannot take over", storage.ErrRefused)
-	}
 	ctx, cancel := context.WithTimeout(ctx, membershipTime)
 	defer cancel()
-	c, err := s.TakeOverFunc(ctx, redundancy.TakeOverRequest{
+	c, err := s.Members.TakeOver(ctx, redundancy.TakeOverRequest{
 		ValidateOnly: req.GetValidateOnly(), ClosePools: req.GetClosePools(), AfterRestart: req.GetAfterRestart(),
 	})
 	if err != nil {

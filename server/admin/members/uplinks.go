@@ -11,13 +11,7 @@ import (
 // describeUplinks sets the routed addresses of the interfaces in resp, and adds the uplinks that serve only
 // relay agents.
 func (s *Service) describeUplinks(resp *adminv1.ExamineNodeResponse) {
-	e, ok := s.Explainer.(interface {
-		Uplinks() map[string][]netip.Addr
-	})
-	if !ok {
-		return
-	}
-	uplinks := e.Uplinks()
+	uplinks := s.Explainer.Uplinks()
 	for _, name := range slices.Sorted(maps.Keys(uplinks)) {
 		named := func(i *adminv1.ServedInterface) bool { return i.GetName() == name }
 		at := slices.IndexFunc(resp.Interfaces, named)

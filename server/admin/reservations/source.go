@@ -22,7 +22,7 @@ import (
 type Sources struct {
 	adminv1.UnimplementedSourceServiceServer
 	Records *Service
-	// Identity returns this node's certificate, for servers that request one. It may be nil.
+	// Identity returns this node's certificate, for servers that request one.
 	Identity func() (tls.Certificate, *x509.CertPool, error)
 
 	readers sync.Map // *reader by the name of the source

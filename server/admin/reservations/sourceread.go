@@ -186,12 +186,10 @@ func (s *Sources) fetch(ctx context.Context, at *sourceView, memory *room, known
 		}
 	}
 	trust := outbound.Trust([]byte(key.Authority))
-	if s.Identity != nil {
-		trust.GetClientCertificate = outbound.ShowCertificate(func() (*tls.Certificate, error) {
-			own, _, err := s.Identity()
-			return &own, err
-		})
-	}
+	trust.GetClientCertificate = outbound.ShowCertificate(func() (*tls.Certificate, error) {
+		own, _, err := s.Identity()
+		return &own, err
+	})
 	client, host := outbound.HTTP(trust), req.URL.Host
 	defer client.CloseIdleConnections()
 	resp, err := client.Do(req)
