@@ -25,9 +25,7 @@ func TestCapture(t *testing.T) {
 	cluster := admintest.Sample(t)
 	messages, dir := new(tap.Tap), t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "out.pcapng")
-	admintest.Serve(t, admin.Options{
-		Cluster: cluster, Socket: socket, Tap: messages, Explainer: cluster.Explainer(),
-	})
+	admintest.Serve(t, admin.Options{Cluster: cluster, Socket: socket, Tap: messages})
 	octets := func(path string) string {
 		b, err := os.ReadFile(path)
 		if err != nil {

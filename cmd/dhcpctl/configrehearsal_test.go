@@ -18,7 +18,7 @@ func TestConfigDiff_ShowsTheClientsThatWouldNotice(t *testing.T) {
 	c.Receive("n1", time.Now(), "10.70.0.1", admintest.Relayed(0x21, "10.70.0.1", "\x35\x01"))
 	c.Receive("n2", time.Now(), "10.71.0.1", admintest.Relayed(0x23, "10.71.0.1", "\x35\x01", "\x0crobot", "\x3ctoy"))
 	c.Receive("n2", time.Now(), "10.99.0.1", admintest.Relayed(0x24, "10.99.0.1", "\x35\x01"))
-	c.SetBack("n3")
+	c.ForgetClients("n3")
 	file := filepath.Join(t.TempDir(), "dhcp.yaml")
 	if err := os.WriteFile(file, []byte(strings.Replace(deviceSite, "deny: [toys]", "", 1)), 0o600); err != nil {
 		t.Fatal(err)
@@ -26,7 +26,7 @@ func TestConfigDiff_ShowsTheClientsThatWouldNotice(t *testing.T) {
 	const want = `
 \d clients: 1 keeps its address and settings, 1 gets an address for the first time(?:, \d could not be checked)?\.
 1 client gets no address under either configuration\.
-(?:.* not checked: .*\n)?Node n3 runs an earlier release, so its messages are missing\.
+(?:.* not checked: .*\n)?Node n3 has history.clients: off in its node file, so its messages are missing\.
 
 1 client gets an address for the first time \(class toys\)
   example: 02:67:00:00:00:23 \(robot\) gets 10\.71\.0\.\d+ instead of none

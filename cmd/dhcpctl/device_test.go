@@ -111,9 +111,9 @@ func TestDevice_FourReasonsForNoAddress(t *testing.T) {
 	wantMatch(t, "several", ctl(0, "device", "cam-"), `^DEVICE (?s:.*):21 +cam-yard +- +Asked .*no free address`)
 	wantMatch(t, "none", ctl(1, "device", "nobody"), "give the hardware address")
 
-	c.SetBack("n2")
-	wantMatch(t, "older node", ctl(0, "device", "02:67:00:00:00:22"),
-		`^No node remembers(?s:.*)\nnot included +n2 runs an earlier release\n`)
+	c.ForgetClients("n2")
+	wantMatch(t, "node without messages", ctl(0, "device", "02:67:00:00:00:22"),
+		`^No node remembers(?s:.*)\nnot included +n2 has history.clients: off in its node file\n`)
 	c.Lose(storage.ErrNoLeader)
 	wantMatch(t, "no quorum", ctl(0, "device", "cam-yard"), `^Asked (?s:.*)\nnot included +n2 is not responding; n3 is not responding\n`)
 }

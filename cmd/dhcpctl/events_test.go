@@ -22,7 +22,7 @@ func TestEvents_GoesOn(t *testing.T) {
 	cluster := admintest.Sample(t)
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	start := func() (stop func()) {
-		server, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: socket})
+		server, err := admintest.NewServer(admin.Options{Cluster: cluster, Socket: socket})
 		if err != nil {
 			t.Fatal(err)
 		}

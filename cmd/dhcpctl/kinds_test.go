@@ -38,6 +38,7 @@ type troubled struct {
 	*admintest.Cluster
 	t       *testing.T
 	options admin.Options
+	answers admintest.Answers
 	status  func(*membership.Status)
 	ago     time.Duration // the age of every instant in the state
 	token   string        // a program uses it as soon as the node runs
@@ -109,13 +110,13 @@ func refused(o outcome.Outcome, pools int, prefixes bool) cause {
 		if o == outcome.UnknownLink {
 			u.Link, u.Subnets, u.Addr = "", nil, netip.MustParseAddr("10.71.0.1")
 		}
-		c.options.UnservedClients = func() []server.UnservedClients { return []server.UnservedClients{u} }
+		c.answers.UnservedClients = func() []server.UnservedClients { return []server.UnservedClients{u} }
 	}
 }
 
 func overheard(replies uint64) cause {
 	return func(c *troubled) {
-		c.options.Foreign = func() []alarms.ForeignServer {
+		c.answers.Foreign = func() []alarms.ForeignServer {
 			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("192.168.1.1"), Interface: "eth0", Heard: replies}}
 		}
 	}
@@ -123,12 +124,12 @@ func overheard(replies uint64) cause {
 
 func reported(r alarms.NodeReport) cause {
 	return func(c *troubled) {
-		c.options.AskNode = func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return r, nil }
+		c.answers.AskNode = func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return r, nil }
 	}
 }
 
 func missingInterface(c *troubled) {
-	c.options.Unserved = func() map[string]string { return map[string]string{"eth7": "it is gone"} }
+	c.answers.Unserved = func() map[string]string { return map[string]string{"eth7": "it is gone"} }
 }
 
 // oneRelay is a relay agent that sends to all nodes. The function completes the source of a member.
@@ -152,7 +153,7 @@ func (f oneRelay) Reports(st *membership.Status, _ time.Duration) map[storage.No
 func stuck(w waiting.Weight) cause {
 	return func(c *troubled) {
 		measured(func(*coverage.Source, int) {})(c)
-		c.options.WaitingDevices = func() (all []waiting.Device) {
+		c.answers.WaitingDevices = func() (all []waiting.Device) {
 			for n := range uint8(3) {
 				why := waiting.Cause{Outcome: outcome.Offered, Link: "10.68.0.0/24"}
 				all = append(all, waiting.Device{Cause: why, Hardware: admintest.Client(20+n, "").CHAddr, Weight: w})
@@ -239,12 +240,12 @@ func causes() map[string]cause {
 			c.options.ClosedPorts.Note("kea.listen", errors.New("in use"))
 		},
 		"output_failing": func(c *troubled) {
-			c.options.Outputs = func() map[string]error {
+			c.answers.Outputs = func() map[string]error {
 				return map[string]error{"lease log": errors.New("read-only file system"), "traces": nil}
 			}
 		},
 		"option_omitted": func(c *troubled) {
-			c.options.Omissions = func() []server.Omission { return []server.Omission{{Code: 43, Replies: 1, Size: 576}} }
+			c.answers.Omissions = func() []server.Omission { return []server.Omission{{Code: 43, Replies: 1, Size: 576}} }
 		},
 		"certificate_expires": func(c *troubled) {
 			c.options.Identity = func() (tls.Certificate, *x509.CertPool, error) {
@@ -255,7 +256,7 @@ func causes() map[string]cause {
 			c.options.Site = func() (*tls.Certificate, error) { return nil, errors.New("permission denied") }
 		},
 		"site_certificates_differ": func(c *troubled) {
-			c.options.AskNode = func(_ context.Context, id storage.NodeID) (alarms.NodeReport, error) {
+			c.answers.AskNode = func(_ context.Context, id storage.NodeID) (alarms.NodeReport, error) {
 				return alarms.NodeReport{Site: new("dhcp.example.org\n" + string(id))}, nil
 			}
 		},
@@ -300,7 +301,7 @@ func causesInState() map[string]cause {
 		},
 		"interface_mismatch": func(c *troubled) {
 			c.configure("subnets: [{prefix: 10.67.0.0/20}]")
-			c.options.Explainer = c.Explainer()
+			c.answers.Explainer = c.Explainer()
 		},
 		"addresses_wait": func(c *troubled) {
 			const subnet = "subnets: [{prefix: 10.67.0.0/16, without-quorum: {reservations: on}"

@@ -81,10 +81,11 @@ func TestServer_PrefersAQuorum(t *testing.T) {
 	minority.Apply(storage.DrainNode{ID: admintest.Self, Drained: true})
 	minority.Lose(storage.ErrNoLeader)
 	var denials atomic.Int32
-	cutOff := admintest.Serve(t, admin.Options{
-		Cluster: minority, Listen: "127.0.0.1:0", Denied: func() { denials.Add(1) },
+	cutOff := admintest.Serve(t, admintest.Answers{Denied: func() { denials.Add(1) }}.Fill(admin.Options{
+		Cluster:  minority,
+		Listen:   "127.0.0.1:0",
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, authority.Pool(), nil },
-	}).Addr().String()
+	})).Addr().String()
 	healthy := serveTLS(t, authority, node)
 	dhcpctl := func(second, line string) (int, string) {
 		var out bytes.Buffer

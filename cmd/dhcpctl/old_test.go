@@ -39,7 +39,7 @@ func answersOf(t *testing.T, site func(testing.TB) *admintest.Cluster) (all []st
 		Method: "BackupService/CreateBackup", Wall: time.Now().Unix(),
 	}})
 	c.Receive("n1", time.Now(), "10.68.0.1", admintest.Relayed(8, "10.68.0.1", "\x35\x01", "\x37\x0f"))
-	c.options.LastMessages, c.options.Explainer = c.LastMessages, c.Explainer()
+	c.answers.LastMessages, c.answers.Explainer = c.LastMessages, c.Explainer()
 	v, edited := c.views(), filepath.Join(t.TempDir(), "dhcp.yaml")
 	edit := strings.NewReplacer("name: example.org", "name: lan.example.org", "10.67.1.0-", "10.67.1.50-")
 	if err := os.WriteFile(edited, []byte(edit.Replace(namedSource)), 0o600); err != nil {

@@ -148,20 +148,18 @@ func setup(env *testscript.Env) error {
 // serve runs a server for a cluster on a socket until stop is called.
 func serve(socket string, cluster *admintest.Cluster) (stop func(), err error) {
 	cluster.Encode = logcodec.Encode
-	server, err := admin.NewServer(admin.Options{
-		Cluster: cluster, Socket: socket, Explainer: cluster.Explainer(), Recaller: cluster.Explainer(),
+	server, err := admin.NewServer(admintest.Answers{
 		Foreign: func() []alarms.ForeignServer {
 			if _, err := os.Stat(filepath.Join(filepath.Dir(socket), "foreign.txt")); err != nil {
 				return nil // Only the script about them has other servers, because they are a critical problem.
 			}
 			return foreignServers()
 		},
-		CheckZone:    admintest.CheckZone,
-		TestReceiver: admintest.TestReceiver, LastMessages: cluster.LastMessages,
+		LastMessages: cluster.LastMessages,
 		Traffic: func() []members.Traffic {
 			return []members.Traffic{{Type: "discover", Outcome: "offered", Messages: 7}, {Type: "request", Outcome: "renewed"}}
 		},
-	})
+	}.Fill(admin.Options{Cluster: cluster, Socket: socket}))
 	if err != nil {
 		return nil, err
 	}

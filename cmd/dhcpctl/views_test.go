@@ -41,7 +41,7 @@ type views struct {
 
 func (c *troubled) views() *views {
 	c.options.Cluster, c.options.Socket = c, filepath.Join(c.t.TempDir(), "s")
-	v := &views{c.t, admintest.Serve(c.t, c.options), c.options.Socket}
+	v := &views{c.t, admintest.Serve(c.t, c.answers.Fill(c.options)), c.options.Socket}
 	if c.token != "" {
 		v.callWith(c.token)
 	}
@@ -313,7 +313,7 @@ func TestClearDeclined_Force(t *testing.T) {
 // A bug in a source of alarms stops neither the node nor the list, and the list is not green.
 func TestViews_OfAPanic(t *testing.T) {
 	c := newTroubled(t)
-	c.options.Foreign = func() []alarms.ForeignServer { panic("a bug") }
+	c.answers.Foreign = func() []alarms.ForeignServer { panic("a bug") }
 	v := c.views()
 	v.node.NodeReport()
 	if out, code := v.run("check", "cluster"); code != int(levelWarning) || !strings.Contains(out, "report this bug") {
@@ -325,7 +325,7 @@ func TestViews_OfAPanic(t *testing.T) {
 func TestViews_OfANodeBehindRelayAgents(t *testing.T) {
 	c := newTroubled(t)
 	c.configure("subnets: [{prefix: 10.68.0.0/24}]")
-	c.options.Explainer = c.Explainer()
+	c.answers.Explainer = c.Explainer()
 	if got := c.views().list(); len(got) > 0 {
 		t.Errorf("got %+v, want no alarm", got)
 	}

@@ -62,7 +62,7 @@ func newNetwork(t *testing.T) *network {
 	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	own := authority.Named(t, "port67://"+admintest.ClusterID+"/admin/ada")
 	socket := filepath.Join(t.TempDir(), "admin.sock")
-	s, err := admin.NewServer(admin.Options{
+	s, err := admintest.NewServer(admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Socket: socket,
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, authority.Pool(), nil },
 	})

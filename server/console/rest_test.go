@@ -39,13 +39,16 @@ func serveCluster(t testing.TB, cluster *admintest.Cluster) *node {
 	t.Helper()
 	n := &node{cluster: cluster, authority: admintest.NewAuthority(t)}
 	self := n.authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	s := admintest.Serve(t, admin.Options{
-		Cluster: cluster, Listen: "127.0.0.1:0", Web: console.New, Explainer: cluster.Explainer(),
+	s := admintest.Serve(t, admintest.Answers{
 		Exchanges: func() alarms.Exchanges {
 			return alarms.Exchanges{Ended: 9, Answered: 4, AnswerTime: 8 * time.Millisecond}
 		},
+	}.Fill(admin.Options{
+		Cluster:  cluster,
+		Listen:   "127.0.0.1:0",
+		Web:      console.New,
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, n.authority.Pool(), nil },
-	})
+	}))
 	n.url = "https://" + s.Addr().String()
 	return n
 }
