@@ -311,3 +311,22 @@ func TestAddedHosts_StayInTheirSubnet(t *testing.T) {
 		}
 	}
 }
+
+// Stork edits a host by deleting and adding it, so no host is deleted while none can be added.
+func TestAddedHosts_NoDeletionUntilFinalize(t *testing.T) {
+	const host = `{"subnet-id":4,"ip-address":"10.67.3.1"}`
+	n := site(t, feature.AddedHosts-1)
+	n.addedBefore(t, strings.Replace(siteFile, "4}",
+		"4, reservations: [{hardware: '02:67:00:00:03:01', address: 10.67.3.1}]}", 1))
+	got := n.ask(t, "dhcp4", "reservation-del", host)
+	if got.Result != 1 || !strings.Contains(got.Text, "dhcpctl cluster upgrade finalize") {
+		t.Errorf("got %v, want a refusal that names finalize", got)
+	}
+	if got := n.ask(t, "dhcp4", "reservation-get", host); got.Text != "Host found." {
+		t.Fatalf("after the refusal: got %v, want the host", got)
+	}
+	admintest.Raise(t, n.cluster, feature.AddedHosts)
+	if got := n.ask(t, "dhcp4", "reservation-del", host); got.Result != 0 || got.Text != "Host deleted." {
+		t.Errorf("after finalize: got %v, want the deletion", got)
+	}
+}

@@ -24,6 +24,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"path"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -46,6 +47,7 @@ type server struct {
 	configCache  configCache
 	idCache      subnetIDCache
 	started      time.Time
+	addsHosts    atomic.Bool // the cluster has reached feature.AddedHosts; a level never falls
 }
 
 // New returns the handler for Kea commands. Its calls on api carry the request's context, which identifies

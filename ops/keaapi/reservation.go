@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/reservationapi"
 	"port67/storage/config"
@@ -332,6 +333,9 @@ func (s *server) deleteReservation(ctx context.Context, q *query) (answer, error
 	if h == nil {
 		return answer{Result: empty, Text: "Host not deleted (not found)."}, nil
 	}
+	if err := s.checkAdditions(ctx); err != nil {
+		return answer{}, err
+	}
 	if !h.alone && q.filter(hostFields)["ip-address"] == nil {
 		return answer{}, fmt.Errorf("the reservation of %s has several identifiers: delete it by its "+
 			"ip-address, or remove one identifier with dhcpctl reservation update", h.key)
@@ -347,6 +351,24 @@ func (s *server) deleteReservation(ctx context.Context, q *query) (answer, error
 		Key: key, Subnet: h.GetSubnet(), Comment: "reservation-del",
 	})
 	return answer{Text: "Host deleted."}, err
+}
+
+// checkAdditions returns an error while the feature level is too low to add hosts. Stork edits a host by
+// deleting and adding it, so a deletion would lose the host.
+func (s *server) checkAdditions(ctx context.Context) error {
+	if s.addsHosts.Load() {
+		return nil
+	}
+	now, err := s.cluster.GetStatus(ctx, &adminv1.GetStatusRequest{})
+	if err != nil {
+		return err
+	}
+	if now.GetLevel() < feature.AddedHosts {
+		return fmt.Errorf("the host is not deleted, because it could not be added again at feature level %d: "+
+			"run dhcpctl cluster upgrade finalize, or use dhcpctl reservation delete", now.GetLevel())
+	}
+	s.addsHosts.Store(true)
+	return nil
 }
 
 // keyOf returns the key with which the admin API finds h. A host in the configuration can share its address
