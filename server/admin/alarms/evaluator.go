@@ -1,13 +1,24 @@
 package alarms
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"maps"
 	"net/netip"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/chanlock"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/api"
@@ -15,6 +26,7 @@ import (
 	"port67/server/diag/waiting"
 	"port67/server/listen/ports"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // Exchanges counts the exchanges with clients that a node has completed since it started.
@@ -93,4 +105,325 @@ type ForeignServer struct {
 	Heard, Named          uint64
 	First, Last           time.Time
 	Known                 bool // listed in the configuration
+}
+
+const (
+	// AlarmPause is the interval at which alarms are evaluated.
+	AlarmPause = time.Second
+	// While nobody asks for alarms, the interval is at least scanShare times the duration of the last search
+	// for full pools, up to idlePauseMax.
+	scanShare    = 200
+	idlePauseMax = 10 * time.Second
+	// askedScanShare is like scanShare for operators who ask.
+	askedScanShare = 10
+	// With fewer than cheapScan leases, a search takes long only if the machine has interrupted it.
+	cheapScan = 10_000
+)
+
+// Evaluation is the result of one evaluation of the alarms. It never changes.
+type Evaluation struct {
+	// Texts holds the text of each active alarm by its subject. The caller must not modify the map.
+	Texts map[string]string
+
+	alarms raised
+	mutes  []*Mute
+	began  map[string]beginning // by subject
+	looked time.Time
+	// contested holds the subjects of the service addresses for which this node has found another host.
+	contested []string
+	// confirmed is the result of Outlook.Confirmed.
+	confirmed time.Time
+	// revision and bearable are from the status at that time.
+	revision uint64
+	bearable int
+	scan     time.Duration // of the search for full pools
+	// informed is true if this node has had a leader and a current state since it started.
+	informed bool
+}
+
+// beginning is the earliest time at which a problem is known to have existed. If unseen is true, no node has
+// seen the time before it.
+type beginning struct {
+	time   time.Time
+	unseen bool
+}
+
+// Alarm returns a copy of the alarm with the subject, or nil if it is not active.
+func (s *Evaluation) Alarm(subject string) *Alarm {
+	if s.alarms[subject] == nil {
+		return nil
+	}
+	return s.began[subject].stamp(proto.CloneOf(s.alarms[subject]))
+}
+
+// stamp sets the times of a, and returns a.
+func (b beginning) stamp(a *Alarm) *Alarm {
+	age := time.Since(b.time) // Unlike b.time itself, the age is right after a step of the system clock.
+	a.Age, a.StartTime = durationpb.New(age), timestamppb.New(time.Now().Add(-age).Round(time.Second))
+	a.MayBeOlder = b.unseen
+	return a
+}
+
+// alarms caches the active alarms. All callers share the cache, because finding full subnets requires
+// counting all ranges.
+type alarms struct {
+	mu    chanlock.Mutex // held during an evaluation, which calls other nodes
+	peers peerAlarms
+	diary diary
+	pause pauseWatch
+	led   time.Time // when the cluster last had a leader, or no quorum
+	// audited is the number of the last audit record that was searched for backups.
+	audited uint64
+	// outdated is true if a mute or the configuration has changed since the last evaluation began.
+	outdated atomic.Bool
+	// latest can be read without mu, so that two nodes that ask each other do not wait for each other.
+	latest  atomic.Pointer[Evaluation]
+	reports atomic.Pointer[map[storage.NodeID]*NodeReport] // those of peers
+}
+
+// last returns the result of the last evaluation, which is empty before the first.
+func (a *alarms) last() *Evaluation {
+	if s := a.latest.Load(); s != nil {
+		return s
+	}
+	return &Evaluation{}
+}
+
+// Run evaluates the alarms until ctx ends, so that their beginning is known even if nobody was watching.
+func (fi *Evaluator) Run(ctx context.Context) error {
+	for pause := AlarmPause; wallclock.Sleep(ctx, fi.alarms.pause.expect(pause)); {
+		pause = min(max(AlarmPause, scanShare*fi.AlarmsNow().scan), idlePauseMax)
+	}
+	return nil
+}
+
+// AlarmsNow returns the active alarms. The result is cached for AlarmPause.
+func (fi *Evaluator) AlarmsNow() *Evaluation { return fi.alarmsWithin(AlarmPause, reportPause) }
+
+// List returns the active alarms for an operator who asks, with the most urgent first, and the verdict.
+func (fi *Evaluator) List() *adminv1.ListAlarmsResponse {
+	return fi.freshAlarms().List()
+}
+
+// ListFor is like List, but omits the alarms about other subnets. On a large site, it accepts the result of
+// the last periodic evaluation.
+func (fi *Evaluator) ListFor(subnets []string) *adminv1.ListAlarmsResponse {
+	var all *Evaluation
+	if fi.needsEvaluation() {
+		all = fi.freshAlarms()
+	} else {
+		all = fi.alarmsWithin(idlePauseMax, idlePauseMax)
+	}
+	part := *all
+	part.alarms = raised{}
+	for subject, a := range all.alarms {
+		if a.GetSubnet() == "" || slices.Contains(subnets, a.GetSubnet()) {
+			part.alarms[subject] = a
+		}
+	}
+	return part.List()
+}
+
+// freshAlarms returns the alarms for an operator, who may have just removed a cause.
+func (fi *Evaluator) freshAlarms() *Evaluation {
+	if fi.needsEvaluation() {
+		fi.Reconsider()
+	}
+	return fi.alarmsWithin(min(FreshForOperators, askedScanShare*fi.alarms.last().scan), FreshForOperators)
+}
+
+// needsEvaluation reports whether an operator must get a new result. An earlier result counts only if the
+// search for full pools is expensive, and the quorum and the configuration are the same.
+func (fi *Evaluator) needsEvaluation() bool {
+	st, last := fi.Cluster.Status(), fi.alarms.last()
+	var cheap bool
+	fi.Cluster.Read(func(v storage.View) { cheap = v.LeaseCount() < cheapScan })
+	return cheap || st.Revision != last.revision || st.LossesBearable != last.bearable
+}
+
+// List returns copies of the alarms, with the most urgent first, and the verdict.
+func (s *Evaluation) List() *adminv1.ListAlarmsResponse {
+	list := &adminv1.ListAlarmsResponse{Mutes: s.mutes}
+	for _, a := range s.alarms.ranked() {
+		list.Alarms = append(list.Alarms, s.Alarm(a.GetSubject()))
+	}
+	list.Severity, list.Verdict = verdictOf(list.GetAlarms())
+	if list.Confirmation = confirmation(s.confirmed); !s.confirmed.IsZero() {
+		list.ConfirmTime = timestamppb.New(s.confirmed)
+	}
+	return list
+}
+
+// alarmsWithin returns the active alarms. It evaluates them if the last result has reached the age own, and
+// then asks the other nodes if their reports have reached the age peers.
+func (fi *Evaluator) alarmsWithin(own, peers time.Duration) *Evaluation {
+	a := &fi.alarms
+	if a.pause.settling(a.last().looked) {
+		return a.last()
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	last := a.last()
+	if a.outdated.Swap(false) || time.Since(last.looked) >= own || time.Since(a.peers.asked) >= peers {
+		a.latest.Store(fi.evaluate(last, peers))
+	}
+	return a.last()
+}
+
+// failed returns the result of an evaluation that has panicked: the earlier alarms, and one that says so. A
+// bug in the alarms must not stop DHCP.
+func (fi *Evaluator) failed(last *Evaluation, cause any) *Evaluation {
+	a := unknownKind.of("The alarms are out of date", &Alarm{
+		Subject: "alarms", Text: "their evaluation has failed", Details: "the evaluation of the alarms has failed",
+		Remedy: "report this bug, with the log of this node",
+	})
+	s := &Evaluation{Texts: map[string]string{}, alarms: raised{}, began: map[string]beginning{}}
+	s.looked = time.Now()
+	s.Texts["alarms"], s.alarms["alarms"], s.began["alarms"] = a.GetText(), a, beginning{time: time.Now()}
+	maps.Copy(s.Texts, last.Texts)
+	maps.Copy(s.alarms, last.alarms)
+	maps.Copy(s.began, last.began)
+	if last.alarms["alarms"] == nil {
+		fi.Log.Error("the alarms cannot be evaluated", "panic", cause, "stack", string(debug.Stack()))
+	}
+	return s
+}
+
+// evaluate finds the active alarms. The caller holds alarms.mu.
+func (fi *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Evaluation) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			s = fi.failed(last, cause)
+		}
+	}()
+	st, now, peers := fi.Cluster.Status(), time.Now(), &fi.alarms.peers
+	// The configuration may have removed a cause.
+	due := time.Since(peers.asked) >= reportAge || peers.revision != st.Revision
+	if due {
+		fi.askPeers(&st)
+	}
+	outlook := fi.Outlook(&st, FreshForAlarms)
+	s = &Evaluation{alarms: fi.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
+	s.revision, s.bearable, s.confirmed = st.Revision, st.LossesBearable, outlook.Confirmed()
+	s.contested = outlook.weighContested(s.alarms)
+	fi.addStuck(s.alarms, outlook)
+	began := time.Now()
+	for _, short := range fi.shortages() {
+		if short.Waits() || !isFullByDesign(short) {
+			addShortage(s.alarms, short, nil, nil)
+		}
+	}
+	fi.addLowPools(s.alarms, last.alarms)
+	fi.addQuarantines(s.alarms)
+	fi.addRecordFaults(s.alarms)
+	fi.addBackups(s.alarms, &st)
+	fi.addCredentials(s.alarms)
+	s.scan = time.Since(began)
+	fi.addMisplaced(s.alarms)
+	if !due && s.hasNewSince(last) { // Another node may have seen the alarm earlier.
+		fi.askPeers(&st)
+	}
+	peers.addTo(s.alarms)
+	addShared(s.alarms, fi.SharedAddresses(peers.reports))
+	for _, a := range fi.ownAlarms(&st, fi.UnservedReports()) {
+		s.alarms.add(a)
+	}
+	self := memberName(&st, st.Self)
+	fi.addRecovery(s.alarms)
+	addDesertedInterfaces(s.alarms, &st)
+	addSiteDifferences(s.alarms, peers.sites(self, fi.siteCertificate()))
+	s.alarms.weigh(outlook.victims)
+	s.alarms.explain()
+	waiting := sync.OnceValue(func() int { return fi.CountVictims(peers.reports) })
+	for subject, a := range s.alarms {
+		s.Texts[subject], a.Details = a.GetText(), cmp.Or(a.GetDetails(), subject+": "+a.GetText())
+		if k := kindOf(a); k >= quorumLost && k <= commitsStalled {
+			a.DeviceCount = counted(max(waiting(), int(a.GetDeviceCount())))
+		}
+		if len(a.GetSeenBy()) == 0 {
+			a.SeenBy = []string{self}
+		}
+	}
+	s.mutes = fi.applyMutes(s.alarms)
+	s.findBeginnings(last, peers, &st, now)
+	fi.alarms.diary.write(fi.Memory, s, &st, false)
+	s.looked = time.Now()
+	return s
+}
+
+// askPeers fetches the reports of the other nodes. The caller holds alarms.mu.
+func (fi *Evaluator) askPeers(st *membership.Status) {
+	fi.alarms.peers.ask(fi.AskNode, st)
+	fi.alarms.reports.Store(new(fi.alarms.peers.reports))
+}
+
+// continues reports whether a was active in s.
+func (s *Evaluation) continues(a *Alarm) bool {
+	return s.alarms[a.GetSubject()].GetKind() == a.GetKind()
+}
+
+func (s *Evaluation) hasNewSince(last *Evaluation) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.alarms)), func(a *Alarm) bool {
+		return !last.continues(a)
+	})
+}
+
+// findBeginnings determines when each alarm began. The source of the alarm may know the age at the time now.
+// Otherwise the alarm began when the first node saw it.
+func (s *Evaluation) findBeginnings(last *Evaluation, peers *peerAlarms, st *membership.Status, now time.Time,
+) {
+	s.informed = last.informed || st.Leader != "" && st.Unapplied == 0
+	s.began = map[string]beginning{}
+	for subject, a := range s.alarms {
+		b := beginning{now.Add(-a.GetAge().AsDuration()), a.GetAge() == nil && !last.informed}
+		if before := last.began[subject]; last.continues(a) && (a.GetAge() == nil || !before.unseen) {
+			b = before
+		}
+		if theirs, ok := peers.began[alarmKey{subject, a.GetKind()}]; ok && a.GetAge() == nil {
+			b = b.earlier(theirs)
+		}
+		s.began[subject] = b
+	}
+	peers.began = nil // A later alarm with the same subject has its own beginning.
+}
+
+// earlier returns the earlier of two beginnings.
+func (b beginning) earlier(other beginning) beginning {
+	if b.time.IsZero() || other.time.Before(b.time) {
+		return other
+	}
+	return b
+}
+
+// lateMax is the delay of a timer from which the process counts as paused.
+const lateMax = 2 * time.Second
+
+// pauseWatch notices that this process was paused, as for a snapshot of its virtual machine. All contacts and
+// commits then look overdue for a moment, so an evaluation would blame the other nodes or the network.
+type pauseWatch struct {
+	mu      sync.Mutex
+	due     time.Time // when the next call of settling is expected at the latest; zero: none
+	resumed time.Time
+}
+
+// expect announces a call of settling after d. It returns d.
+func (w *pauseWatch) expect(d time.Duration) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.due = time.Now().Add(d)
+	return d
+}
+
+// settling reports whether a pause has ended less than settleTime ago. looked is the time of the last
+// evaluation. Only one pause counts between two evaluations, so a node that is always late still has alarms.
+func (w *pauseWatch) settling(looked time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if late := time.Since(w.due); !w.due.IsZero() && late >= 0 {
+		w.due = time.Time{}
+		if late >= lateMax && looked.After(w.resumed) {
+			w.resumed = time.Now()
+		}
+	}
+	return time.Since(w.resumed) < settleTime
 }

@@ -1,10 +1,16 @@
 package api
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
+	"time"
 
+	"port67/internal/humanize"
+	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
+	"port67/storage/force"
 	"port67/storage/reservation/blocked"
 )
 
@@ -22,4 +28,100 @@ func (b Backend) BlocksAt(addresses []netip.Addr) (found []blocked.Block) {
 		})
 	}
 	return found
+}
+
+// Blocked converts k for the API, or returns nil if nothing blocks. The state must not be locked.
+func (b Backend) Blocked(k *blocked.Block) *adminv1.BlockedAddress {
+	if k.Cause == blocked.No {
+		return nil
+	}
+	l := &k.Lease
+	out := &adminv1.BlockedAddress{
+		Address: k.Addr.String(), Cause: adminv1.BlockCause(k.Cause), HolderBound: k.Bound,
+		UntilTime: b.Wall(max(k.Until, k.Wait.Until)),
+	}
+	if k.Asker.Addr.IsValid() {
+		out.OtherAddress = k.Asker.Addr.String()
+	}
+	if l.Client != "" {
+		out.Client = l.Client.String()
+		out.Holder = k.Holder()
+	}
+	if k.Cause == blocked.Waiting {
+		out.Reason = b.WaitReason(k)
+		return out
+	}
+	var until string
+	if end := out.GetUntilTime(); end != nil {
+		until = "until " + end.AsTime().Format(time.DateTime) + " UTC"
+	}
+	out.Reason, out.Remedy = k.Reason(until), k.Remedy()
+	if k.Deletable() {
+		b.describeBooking(k, out)
+	}
+	return out
+}
+
+// describeBooking adds to out what depends on the members.
+func (b Backend) describeBooking(k *blocked.Block, out *adminv1.BlockedAddress) {
+	out.MissingNodes = silentMembers(b.Cluster.Status())
+	if k.Cause == blocked.BeingFreed && len(out.GetMissingNodes()) == 0 {
+		out.Reason = fmt.Sprintf("the cluster frees %v from the lease of %s within a few seconds, because "+
+			"old-device-gone is on", k.Addr, out.GetHolder())
+		out.Remedy = ""
+		if k.Bound {
+			out.Remedy = "that device has not released the address, so make sure that it no longer uses the address"
+		}
+		return
+	}
+	out.Cause = blocked.Booked
+	if away := out.GetMissingNodes(); len(away) > 0 {
+		out.Remedy += ". That command needs every node, so it is refused without " + humanize.List(away, "and") +
+			b.withoutRemedy(k.Addr, away)
+	}
+}
+
+// AllRespond reports whether every member responds. Otherwise a block with the cause BeingFreed lasts.
+func (b Backend) AllRespond() bool { return len(silentMembers(b.Cluster.Status())) == 0 }
+
+// withoutRemedy continues a text with the way to free a without these members, if there is one.
+func (b Backend) withoutRemedy(a netip.Addr, away []string) string {
+	if _, err := force.Without(EveryMember{Backend: b}, a, away); err != nil {
+		return ""
+	}
+	return ". If the old device stays off until its booking ends, an administrator can add --without-node " +
+		strings.Join(away, ",")
+}
+
+// WaitReason describes the wait of k.
+func (b Backend) WaitReason(k *blocked.Block) string {
+	text := "the former reservation of " + k.Addr.String() + " was served without a quorum, " +
+		"so the device gets the address only "
+	switch {
+	case b.Cluster.Status().Leader == "": // Cluster time stands still.
+		return text + "after a wait, which cannot end without a quorum. Start more nodes"
+	case k.Wait.Open():
+		return text + b.DescribeWait(k.Wait.Lease)
+	}
+	return text + "from " + b.Cluster.Wall(k.Wait.Until).UTC().Format(time.DateTime) + " UTC"
+}
+
+// DescribeBlocked returns the reason and the remedy of x in one line.
+func DescribeBlocked(x *adminv1.BlockedAddress) string {
+	return strings.TrimSuffix(x.GetReason()+": "+x.GetRemedy(), ": ")
+}
+
+// MarkBlocked sets the field blocked of reservations that are in force.
+func (b Backend) MarkBlocked(list []*adminv1.Reservation) {
+	byAddress := make(map[netip.Addr]*adminv1.Reservation, len(list))
+	addresses := make([]netip.Addr, 0, len(list))
+	for _, r := range list {
+		if a, err := netip.ParseAddr(r.GetAddress()); err == nil && byAddress[a] == nil {
+			byAddress[a] = r
+			addresses = append(addresses, a)
+		}
+	}
+	for _, k := range b.BlocksAt(addresses) {
+		byAddress[k.Addr].Blocked = b.Blocked(&k)
+	}
 }

@@ -2,11 +2,13 @@ package configs
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
 	"reflect"
 	"slices"
+	"strings"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
@@ -16,6 +18,8 @@ import (
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/reservation"
+	"port67/storage/reservation/blocked"
+	"port67/storage/reservation/olddevice"
 )
 
 // warningsMax is the maximum number of warnings in a diff.
@@ -201,4 +205,105 @@ func rarpAnswers(c *config.Config) (out []rarpAnswer) {
 		}
 	}
 	return out
+}
+
+// blocksNamed is the maximum number of blocked addresses that a diff describes.
+const blocksNamed = 10
+
+// blockWarnings names the blocked addresses that the file of p reserves for new clients.
+func (s *Service) blockWarnings(p *planned) (out []string) {
+	if p.old == nil {
+		return nil
+	}
+	var finder blocked.Finder
+	var first []blocked.Block
+	var count int
+	frees := s.AllRespond()
+	for _, l := range (Scope{}).Lists(p.next.Config) {
+		for some := range slices.Chunk(*l.List, api.CountedAtOnce) {
+			s.Cluster.Read(func(v storage.View) {
+				for i := range some {
+					k := p.newBlock(v, &finder, &some[i])
+					if k.Cause == blocked.No || k.Cause == blocked.BeingFreed && frees && !k.Bound {
+						continue
+					}
+					count++
+					if count <= blocksNamed {
+						first = append(first, k)
+					}
+				}
+			})
+		}
+	}
+	for i := range first {
+		out = append(out, "after this change, "+api.DescribeBlocked(s.Blocked(&first[i])))
+	}
+	if count > blocksNamed {
+		out = append(out, fmt.Sprintf("in total, %d reserved addresses of this change are blocked: after the "+
+			"change, dhcpctl reservation list shows them", count))
+	}
+	return out
+}
+
+// newBlock returns the block of r, a reservation of p, unless its client has the reservation already.
+func (p *planned) newBlock(v storage.View, finder *blocked.Finder, r *config.Reservation) blocked.Block {
+	before, served := v.Config().SubnetOf(r.Address)
+	after, stays := p.next.SubnetOf(r.Address)
+	if !served || !stays {
+		return blocked.Block{}
+	}
+	if was, ok := before.ReservationAt(r.Address); ok && was.SameClient(r) {
+		return blocked.Block{}
+	}
+	k := finder.Of(v, r)
+	bySetting := olddevice.Declaration{Form: olddevice.BySetting, Now: r}
+	switch gone := after.Link.Identity.OldDeviceGone; { // Of knows only the setting that is in force.
+	case k.Cause == blocked.BeingFreed && !gone:
+		k.Cause = blocked.Booked
+	case k.Cause == blocked.Booked && gone && k.CoveredBy(v, bySetting):
+		k.Cause = blocked.BeingFreed
+	}
+	return k
+}
+
+// placeWarnings describes the doubtful places that the file of p reserves for the first time.
+func (s *Service) placeWarnings(ctx context.Context, p *planned) []string {
+	if p.old == nil {
+		return nil
+	}
+	type key struct {
+		subnet netip.Prefix
+		place  string
+	}
+	each := func(c *config.Config, f func(key, *config.Reservation)) {
+		for _, l := range (Scope{}).Lists(c) {
+			for i := range *l.List {
+				if r := &(*l.List)[i]; olddevice.IsForPlace(r) {
+					f(key{l.Scope.Prefix, strings.Join(r.Identities(), "")}, r)
+				}
+			}
+		}
+	}
+	known := map[key]bool{}
+	each(p.old.Config, func(k key, _ *config.Reservation) { known[k] = true })
+	var check places.Check
+	each(p.next.Config, func(k key, r *config.Reservation) {
+		if !known[k] {
+			check.Add(nil, r, k.subnet)
+		}
+	})
+	return check.PlaceWarnings(ctx, s.Backend, p.next)
+}
+
+// closedPoolsNamed is the maximum number of closed pools that a diff names.
+const closedPoolsNamed = 10
+
+// recoveryWarnings names the pools that a recovery would keep closed because of the change to next.
+func (s *Service) recoveryWarnings(next *config.Compiled) []string {
+	all := storage.ClosedBy(s.Cluster.Read, next)
+	if len(all) <= closedPoolsNamed {
+		return all
+	}
+	total := fmt.Sprintf("in total, the recovery closes %d pools of this change", len(all))
+	return append(all[:closedPoolsNamed], total)
 }

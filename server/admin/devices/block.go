@@ -3,16 +3,21 @@ package devices
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
+	"port67/internal/humanize"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
 	"port67/server/dhcp/classify"
 	"port67/storage/config"
+	"port67/storage/config/blocklist"
 	"port67/storage/configfile"
 )
 
@@ -156,4 +161,338 @@ func checkDraft(old *config.Config, source string, edited bool, b *block, test s
 		return byHand
 	}
 	return nil
+}
+
+const (
+	// nameDigitsMax is the maximum number of hex digits in the name of a class, which a DUID can exceed.
+	nameDigitsMax = 40
+	// reasonMax is the maximum number of characters of a reason.
+	reasonMax = 200
+)
+
+// block is a class that keeps one device from being answered (design/configuration.md#blocked-devices).
+type block struct {
+	at          configfile.ClassAt
+	class       string
+	identifiers []deviceIdentifier // hardware addresses first, and then DUIDs
+	reason      string
+}
+
+// test returns the expression of the class.
+func (b *block) test() string {
+	var ids []blocklist.Identifier
+	for _, id := range b.identifiers {
+		ids = append(ids, blocklist.Identifier{IsDUID: id.kind == byDUID, Value: id.value})
+	}
+	return blocklist.Test(ids, b.reason)
+}
+
+// yaml returns the class as an element of classes, without the dash.
+func (b *block) yaml() string {
+	return "name: " + b.class + "\ntest: " + configfile.Quoted(b.test()) + "\nignore: on"
+}
+
+// blockOf reads a class as a block. It returns false for any other class.
+func blockOf(c *config.Class) (block, bool) {
+	ids, reason := blocklist.Read(c)
+	b := block{class: c.Name, reason: reason}
+	for _, id := range ids {
+		kind := byHardware
+		if id.IsDUID {
+			kind = byDUID
+		}
+		b.add([]deviceIdentifier{{kind, id.Value}})
+	}
+	return b, len(ids) > 0
+}
+
+// blocksIn returns the blocks of a configuration, which may be nil.
+func blocksIn(c *config.Config) (all []block) {
+	if c == nil {
+		return nil
+	}
+	for i := range c.Classes {
+		if b, ok := blockOf(&c.Classes[i]); ok {
+			b.at = configfile.ClassAt(i)
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// withoutOtherBlocks removes the blocks of other devices from the classes of an explanation, because there
+// may be hundreds.
+func withoutOtherBlocks(classes []*adminv1.ExplainClass, c *config.Config) []*adminv1.ExplainClass {
+	isBlock := map[string]bool{}
+	for _, b := range blocksIn(c) {
+		isBlock[b.class] = true
+	}
+	return slices.DeleteFunc(classes, func(k *adminv1.ExplainClass) bool {
+		return isBlock[k.GetName()] && k.GetVerdict() == "false"
+	})
+}
+
+// blockIndex finds a block by any of its identifiers.
+type blockIndex map[deviceIdentifier]*block
+
+func indexBlocks(c *config.Config) blockIndex {
+	index := blockIndex{}
+	all := blocksIn(c)
+	for i := range all {
+		for _, id := range all[i].identifiers {
+			index[id] = &all[i]
+		}
+	}
+	return index
+}
+
+// of returns the block of the first identifier that has one, or nil.
+func (x blockIndex) of(ids ...deviceIdentifier) *block {
+	for _, id := range ids {
+		if b := x[id]; b != nil {
+			return b
+		}
+	}
+	return nil
+}
+
+// add adds the identifiers that b lacks.
+func (b *block) add(ids []deviceIdentifier) {
+	for _, id := range ids {
+		if !slices.Contains(b.identifiers, id) {
+			b.identifiers = append(b.identifiers, id)
+		}
+	}
+	slices.SortStableFunc(b.identifiers, func(x, y deviceIdentifier) int { return cmp.Compare(x.kind, y.kind) })
+}
+
+// words returns the identifiers of one kind as text.
+func (b *block) words(kind identifierKind) (all []string) {
+	for _, id := range b.identifiers {
+		if id.kind == kind && kind == byDUID {
+			all = append(all, hex.EncodeToString([]byte(id.value)))
+		} else if id.kind == kind {
+			all = append(all, id.String())
+		}
+	}
+	return all
+}
+
+// message converts b, which may be nil, for the API.
+func (b *block) message() *adminv1.DeviceBlock {
+	if b == nil {
+		return nil
+	}
+	return &adminv1.DeviceBlock{
+		Class:             b.class,
+		HardwareAddresses: b.words(byHardware),
+		Duids:             b.words(byDUID),
+		Reason:            b.reason,
+		Key:               b.identifiers[0].String(),
+	}
+}
+
+// freeName returns a name for the block of a device that no class of c has.
+func freeName(c *config.Config, id deviceIdentifier) string {
+	digits := hex.EncodeToString([]byte(id.value))
+	base := blocklist.Prefix + digits[:min(len(digits), nameDigitsMax)]
+	name := base
+	for n := 2; slices.ContainsFunc(c.Classes, func(k config.Class) bool { return k.Name == name }); n++ {
+		name = fmt.Sprint(base, "-", n)
+	}
+	return name
+}
+
+// parseReason returns a reason on one line, so that it cannot end its comment. It straightens the curly
+// quotes and replaces the invisible characters that cause a warning in an expression.
+func parseReason(words string) (string, error) {
+	words = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "‘", "'").Replace(words)
+	words = strings.Join(strings.FieldsFunc(words, func(r rune) bool {
+		return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\u200b' || r == '\ufeff'
+	}), " ")
+	if n := utf8.RuneCountInString(words); n > reasonMax {
+		return "", api.ErrField("reason", "%d characters long, but the maximum is %d", n, reasonMax)
+	}
+	return words, nil
+}
+
+// blockNotes says what the block b means for the device t.
+func blockNotes(b *block, t *target) []string {
+	notes := []string{leaseNote(b, t.known)}
+	if len(t.known.GetReservations()) > 0 {
+		notes = append(notes, "The reservations stay, but a blocked device does not get its reserved address.")
+	}
+	if slices.ContainsFunc(t.known.GetReservations(), (*adminv1.Reservation).GetRarp) {
+		notes = append(notes, "RARP requests are still answered. Remove rarp from the reservation to end that.")
+	}
+	notes = append(notes, ipv6Note(b))
+	if len(t.otherCards) > 0 {
+		notes = append(notes, fmt.Sprintf("Not blocked: %s, with the same DUID or client identifier. If that is "+
+			"the same machine, block each hardware address.", humanize.Commas(t.otherCards, deviceIdentifier.String)))
+	}
+	return append(notes, "If you keep the configuration in a file elsewhere, applying that file lifts the "+
+		"block. Add this to its classes:\n  - "+strings.ReplaceAll(b.yaml(), "\n", "\n    "))
+}
+
+// leaseNote says how long a blocked device keeps its addresses. d may be nil.
+func leaseNote(b *block, d *adminv1.Device) string {
+	var kept []string
+	for _, l := range d.GetLeases() {
+		card := l.GetHardwareAddress()
+		blocked := card == "" || slices.Contains(b.words(byHardware), card)
+		if l.GetStatus() != adminv1.LeaseStatus_LEASE_STATUS_BOUND || !blocked {
+			continue
+		}
+		until := "permanently"
+		if end := cmp.Or(l.GetEndTime(), l.GetBookedTime()); end != nil {
+			until = "until " + end.AsTime().Format("2006-01-02 15:04 UTC")
+		}
+		kept = append(kept, l.GetAddress()+" "+until)
+	}
+	const limit = " A block does not disconnect the device: to do that, use its switch or access point."
+	if len(kept) == 0 {
+		return "The device has no running lease, and gets none." + limit
+	}
+	return "The device can use " + humanize.List(kept, "and") + ", but cannot renew a lease." + limit
+}
+
+func ipv6Note(b *block) string {
+	const slaac = " Addresses from router advertisements (SLAAC) are not affected."
+	duids := humanize.List(b.words(byDUID), "and")
+	switch {
+	case b.identifiers[0].kind == byDUID:
+		return "Only DHCPv6 is blocked, by the DUID " + duids + ". For DHCPv4, block the hardware address of the " +
+			"device too." + slaac
+	case duids != "":
+		return "DHCPv6 is blocked too, by the hardware address and by the DUID " + duids + "." + slaac
+	}
+	return "DHCPv6 is blocked only where the nodes see the hardware address: on their own links, and behind " +
+		"relay agents that add it (option 79). If the device still gets a DHCPv6 lease, block the address of " +
+		"that lease too." + slaac
+}
+
+// unblockNotes says what the removal of b from c means for the device d, which may be nil.
+func unblockNotes(c *config.Config, b *block, d *adminv1.Device) []string {
+	var others []string
+	for _, f := range d.GetForecasts() {
+		for _, name := range ignoringClasses(f.GetExplanation(), c) {
+			if name != b.class && !slices.Contains(others, name) {
+				others = append(others, name)
+			}
+		}
+	}
+	effect := "The device is answered again when it next asks, in DHCPv4 and DHCPv6. If it has stopped " +
+		"asking, restart it."
+	if len(others) > 0 {
+		effect = "The device is still not answered, because it is also in the class " +
+			strings.Join(others, ", ") + "."
+	}
+	return []string{effect, "If you keep the configuration in a file elsewhere, remove the class " + b.class +
+		" from that file too. Otherwise applying the file blocks the device again."}
+}
+
+// target is the device that a request blocks or unblocks.
+type target struct {
+	identifiers []deviceIdentifier // its cards, and the DUIDs that no other card uses
+	otherCards  []deviceIdentifier // they share an identifier with it, and may belong to another machine
+	known       *adminv1.Device
+}
+
+// identifierIn returns the hardware address or the DUID that words spell out.
+func identifierIn(words string) (deviceIdentifier, bool) {
+	c, ok := api.ParseWholeClient(words)
+	if !ok {
+		return deviceIdentifier{}, false
+	}
+	id := (&deviceQuery{client: c}).identifiers()[0]
+	return id, id.kind == byHardware || id.kind == byDUID && !isBare(words)
+}
+
+// isBare reports whether words are only hex digits and separators. A mistyped hardware address may look like
+// a DUID.
+func isBare(words string) bool {
+	_, err := config.ParseHardware(words)
+	return err == nil
+}
+
+// targetOf returns the device that words name. Only a hardware address or a DUID can name an unknown device.
+func (s *Service) targetOf(ctx context.Context, words string) (*target, error) {
+	words = textfile.Trim(words)
+	if words == "" {
+		return nil, api.ErrField("device", "missing: give the hardware address or the name of a device")
+	}
+	id, spelt := identifierIn(words)
+	if !spelt {
+		_, d, err := s.named(ctx, "device", words, (*roster).presentAs)
+		if err != nil {
+			return nil, err
+		}
+		id = deviceIdentifier{d.identity.by, d.identity.id}
+	}
+	if id.kind != byHardware && id.kind != byDUID {
+		return nil, api.ErrField("device", "%.80q has neither a known hardware address nor a DUID: give its "+
+			"hardware address, or write a class with ignore: on", words)
+	}
+	_, g, err := s.findDevices(ctx, &adminv1.FindDevicesRequest{Search: id.String()})
+	if err != nil {
+		return nil, err
+	}
+	d := g.of[id]
+	if d == nil { // The search has found the text within the identifiers of other devices.
+		return &target{identifiers: []deviceIdentifier{id}}, nil
+	}
+	t := d.target(id)
+	if len(t.otherCards) > 0 && (!spelt || id.kind != byHardware) {
+		return nil, api.ErrField("device", "%.80q has several hardware addresses, which may belong to several "+
+			"machines: use one of %s", words, api.Candidates(d.cards(), deviceIdentifier.String))
+	}
+	return t, nil
+}
+
+// blockIn returns the block of t, or nil. The block of another card with the same DUID is not that of t.
+func (t *target) blockIn(c *config.Config) *block {
+	index := indexBlocks(c)
+	for _, id := range t.identifiers {
+		b := index[id]
+		if b != nil && (id == t.identifiers[0] || id.kind == byHardware || b.identifiers[0].kind == byDUID) {
+			return b
+		}
+	}
+	return nil
+}
+
+// cards returns the hardware addresses of the device.
+func (d *device) cards() []deviceIdentifier {
+	return slices.DeleteFunc(slices.Clone(d.identifiers), func(id deviceIdentifier) bool {
+		return id.kind != byHardware
+	})
+}
+
+// target returns the identifiers that certainly belong to the same machine as id. Cards belong together if
+// one reservation lists them. A common DUID does not prove that, because cloned machines share it.
+func (d *device) target(id deviceIdentifier) *target {
+	cards := d.cards()
+	if id.kind != byHardware && len(cards) > 0 {
+		id = cards[0]
+	}
+	own := block{identifiers: []deviceIdentifier{id}}
+	for _, r := range d.out.GetReservations() {
+		if id.kind != byHardware || !slices.Contains(r.GetHardware(), id.String()) {
+			continue
+		}
+		for _, words := range r.GetHardware() {
+			if card, err := config.ParseHardware(words); err == nil {
+				own.add([]deviceIdentifier{{byHardware, string(card)}})
+			}
+		}
+	}
+	others := slices.DeleteFunc(cards, func(card deviceIdentifier) bool {
+		return slices.Contains(own.identifiers, card)
+	})
+	for _, duid := range d.identifiers {
+		if duid.kind == byDUID && len(others) == 0 {
+			own.add([]deviceIdentifier{duid})
+		}
+	}
+	return &target{identifiers: own.identifiers, otherCards: others, known: d.out}
 }

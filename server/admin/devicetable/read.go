@@ -4,10 +4,8 @@
 //	read.go      a file → its rows, one at a time
 //	head.go      finds the separator and the headings
 //	column.go    a heading → the kind of its column
-//	heading.go   the words of a heading that is not known as a whole
 //	choose.go    the columns that fit and those that are named → the meaning of each column
 //	recall.go    the reservations of a source → the columns that gave their fields
-//	advice.go    proposes names for columns that are ambiguous
 //	layout.go    the columns → the reservations of a row
 //	cell.go      a cell → its value
 //	text.go      the limits of text from outside

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"net/netip"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -15,6 +16,7 @@ import (
 	"port67/storage/force"
 	"port67/storage/history"
 	"port67/storage/lease"
+	"port67/storage/reservation/blocked"
 )
 
 // Service implements LeaseService.
@@ -323,4 +325,40 @@ func (s *Service) QuarantineLease(ctx context.Context, req *adminv1.QuarantineLe
 		return &adminv1.QuarantineLeaseResponse{Lease: out}, err
 	}
 	return &adminv1.QuarantineLeaseResponse{Lease: &adminv1.Lease{Address: a.String()}}, nil
+}
+
+// markMisplaced sets the field blocked_address. It reads a few leases at a time, so that the log does not
+// wait.
+func markMisplaced(b api.Backend, leases []*adminv1.Lease) {
+	var finder blocked.Finder
+	for some := range slices.Chunk(leases, api.CountedAtOnce) {
+		b.Cluster.Read(func(v storage.View) {
+			for _, l := range some {
+				a, err := netip.ParseAddr(l.GetAddress())
+				if err == nil && l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND {
+					l.BlockedAddress = blockedFor(v, &finder, a)
+				}
+			}
+		})
+	}
+}
+
+// blockedFor returns the blocked address instead of which a reserved device has got a, or "".
+func blockedFor(v storage.View, finder *blocked.Finder, a netip.Addr) string {
+	l, known := v.Lease(a)
+	if !known || v.Config() == nil {
+		return ""
+	}
+	sub, ok := v.Config().SubnetOf(a)
+	if !ok {
+		return ""
+	}
+	r, reserved := sub.Link.ReservationFor(new(v.Config().Holder(&l)))
+	if !reserved || !r.Address.IsValid() || r.Address == a {
+		return ""
+	}
+	if k := finder.At(v, r.Address); k.Cause == blocked.No || k.Asker.Addr != a {
+		return ""
+	}
+	return r.Address.String()
 }

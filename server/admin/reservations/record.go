@@ -7,6 +7,7 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -428,4 +429,153 @@ func (s *Service) createRecord(ctx context.Context, req *adminv1.CreateReservati
 		resp.Revision = s.commentRevision(ctx, now.Source, req.GetComment())
 	}
 	return resp, err
+}
+
+// recordsToken begins the page tokens of records. No key of a reservation in the configuration begins with
+// it.
+const recordsToken = "record "
+
+// pageLenMax is the number of bytes of notes, labels and settings after which a page ends, to fit a message.
+const pageLenMax = 16 << 20
+
+// recordsFrom returns the position at which a page of records begins. ok is false for any other page token.
+func recordsFrom(token string) (from reservation.Cursor, ok bool) {
+	key, err := api.DecodePage(token)
+	if err != nil {
+		return from, false
+	}
+	words, ok := strings.CutPrefix(key, recordsToken)
+	if !ok {
+		return from, false
+	}
+	addr, number, _ := strings.Cut(words, " ")
+	if from.Addr, err = netip.ParseAddr(addr); err == nil {
+		from.Number, err = strconv.ParseUint(number, 10, 64)
+	}
+	return from, err == nil
+}
+
+// recordsPage fills the rest of a page with records, sorted by address and starting at from.
+func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
+	req *adminv1.ListReservationsRequest, from reservation.Cursor, revision uint64,
+) (*adminv1.ListReservationsResponse, error) {
+	only, err := selectionOf(req)
+	if err != nil {
+		return nil, err
+	}
+	n, err := api.PageSize(req.GetPageSize())
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminv1.ListReservationsResponse{Revision: revision}
+	if only.Prefix.IsValid() && from == (reservation.Cursor{}) {
+		from.Addr = only.Prefix.Addr()
+	}
+	book, err := currentRecords(ctx, s.Backend, req.GetStale())
+	if err != nil {
+		return nil, err
+	}
+	page = slices.Grow(page, max(n-len(page), 0))
+	converter, search := reservationapi.NewConverter(), s.searchFor(ctx, req.GetSearch())
+	var conf *config.Compiled
+	s.Cluster.Read(func(v storage.View) { conf = v.Config() })
+	size := 0
+	for r := range only.records(book, from) {
+		if only.Global || only.Prefix.IsValid() && !only.Prefix.Contains(r.Spot().Addr) {
+			break
+		}
+		at := r.Spot()
+		r.Subnet = crosscheck.Subnet(conf, &r)
+		if !search.InRecord(&r) {
+			continue
+		}
+		if len(page) >= n || size > pageLenMax {
+			resp.NextPageToken = api.EncodePage(fmt.Sprintf("%s%v %d", recordsToken, at.Addr, at.Number))
+			break
+		}
+		page = append(page, dated(s.Backend, converter.Message(&r), &r))
+		size += len(r.Note) + len(page[len(page)-1].GetSettings())
+		for _, l := range r.Labels {
+			size += len(l.Key) + len(l.Value)
+		}
+	}
+	s.MarkBlocked(page)
+	resp.Reservations = page
+	return resp, nil
+}
+
+// updateRecord changes the fields of a record that the request names.
+func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
+	req *adminv1.UpdateReservationRequest,
+) (*adminv1.UpdateReservationResponse, error) {
+	var e reservationapi.Entry
+	e.Load(&old)
+	in := configs.Scope{Prefix: old.Subnet}
+	now, err := s.configInForce(ctx)
+	if err == nil {
+		err = setMasked(&e, req, now.Config, old.Subnet, true)
+	}
+	if err == nil {
+		in.Prefix = destination(now.Compiled, old.Subnet, e.Address)
+		err = s.setSettings(ctx, &e.Reservation, req.GetSettings(), now.Config, in)
+	}
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminv1.UpdateReservationResponse{
+		Warnings: s.foresee(ctx, transition{
+			was: config.FromRecord(&old), now: &e.Reservation, subnet: in.Prefix, record: old.Number,
+			gone: req.GetOldDeviceGone(),
+		}),
+	}
+	change := storage.ReservationChange{
+		Record:   reservation.Record{Number: old.Number, Subnet: in.Prefix},
+		Expected: req.GetReservation().GetRecordRevision(),
+	}
+	guard := recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()}
+	why := cmp.Or(reservationapi.WhyNoRecord(e.Message()), whySettingsInFile(&e.Reservation, old.Subnet))
+	needsFile := why != "" || !e.Address.IsValid() && e.Hostname == ""
+	needsRecord := e.Name+e.Note+old.Source != "" || len(e.Labels) > 0
+	switch {
+	case needsFile && !needsRecord:
+		resp.Reservation = Describe(now.Config, in, &e.Reservation)
+		resp.Revision, err = s.moveToFile(ctx, &old, &e.Reservation, change.Expected, guard)
+		return resp, err
+	case why != "":
+		return nil, api.ErrField("update_mask",
+			"the reservation belongs in the configuration file, because %s: "+
+				"delete the reservation, and add it there", why)
+	}
+	e.Store(&change.Record)
+	change.Record.Options = append([][]byte{}, change.Record.Options...) // Not nil: see keepOptions.
+	change.Record.Extras = append([][]byte{}, change.Record.Extras...)
+	resp.Warnings = append(resp.Warnings, s.scriptWarnings(now.Compiled, &e, in.Prefix)...)
+	resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &old, change, guard)
+	return resp, err
+}
+
+// moveToFile replaces the record old by r in the configuration file, and returns the revision afterwards.
+// seen is the record revision in the request. The record is deleted last, so a failure loses no reservation.
+func (s *Service) moveToFile(ctx context.Context, old *reservation.Record, r *config.Reservation, seen uint64,
+	g recordGuard,
+) (uint64, error) {
+	if _, err := s.checkGuard(ctx, old, seen, g); err != nil {
+		return 0, err
+	}
+	deletion := storage.ReservationChange{
+		Delete: true, Record: reservation.Record{Number: old.Number}, Expected: cmp.Or(seen, old.Revision),
+	}
+	if _, err := s.changeRecord(ctx, deletion, g.comment, true); err != nil {
+		return 0, err
+	}
+	revision, _, err := s.edit(ctx, g.expected, g.comment, g.validateOnly,
+		func(c *config.Config) (configfile.Edit, error) {
+			conf, _ := s.inForce()
+			to := configs.Scope{Prefix: destination(conf, old.Subnet, r.Address)}
+			return s.addTo(ctx, c, to, config.FromRecord(old), *r)
+		})
+	if err == nil && !g.validateOnly {
+		_, err = s.changeRecord(ctx, deletion, g.comment, false)
+	}
+	return revision, err
 }
