@@ -34,11 +34,11 @@ type accountSite struct {
 }
 
 func newAccountSite(t *testing.T) *accountSite {
-	c := sample(t)
+	c := admintest.Sample(t)
 	a := &accountSite{
 		t:         t,
 		cluster:   c,
-		root:      adminv1.NewAccessServiceClient(serve(t, c)),
+		root:      adminv1.NewAccessServiceClient(admintest.Connect(t, c)),
 		authority: admintest.NewAuthority(t),
 	}
 	roots := a.authority.Pool()
@@ -50,8 +50,8 @@ func newAccountSite(t *testing.T) *accountSite {
 	})
 	node := a.authority.Named(t, "")
 	identity := func() (tls.Certificate, *x509.CertPool, error) { return node, roots, nil }
-	a.addr = run(t, admin.Options{Cluster: c, Listen: "127.0.0.1:0", Identity: identity}).Addr().String()
-	staff(t, a.root, "ada", adminv1.Role_ROLE_ADMINISTRATOR)
+	a.addr = admintest.Serve(t, admin.Options{Cluster: c, Listen: "127.0.0.1:0", Identity: identity}).Addr().String()
+	admintest.AddAccount(t, a.root, "ada", adminv1.Role_ROLE_ADMINISTRATOR)
 	return a
 }
 
@@ -65,7 +65,7 @@ func (a *accountSite) must(err error) {
 // connect returns a connection to the admin port, with at most one client certificate.
 func (a *accountSite) connect(own ...tls.Certificate) *grpc.ClientConn {
 	secured := credentials.NewTLS(&tls.Config{Certificates: own, InsecureSkipVerify: true})
-	return dial(a.t, grpc.WithTransportCredentials(secured),
+	return admintest.Dial(a.t, grpc.WithTransportCredentials(secured),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", a.addr)
 		}))
@@ -82,19 +82,19 @@ type credential struct {
 
 func (a *accountSite) token(name string, role adminv1.Role) credential {
 	req := &adminv1.CreateAPITokenRequest{Account: "ada", Name: name, Role: role}
-	made, err := a.root.CreateAPIToken(deadline(a.t), req)
+	made, err := a.root.CreateAPIToken(admintest.Deadline(a.t), req)
 	a.must(err)
 	return a.bearer(name, made.GetToken(), role)
 }
 
 func (a *accountSite) login() credential {
-	resp, err := a.root.Login(deadline(a.t), &adminv1.LoginRequest{Name: "ada", Password: password})
+	resp, err := a.root.Login(admintest.Deadline(a.t), &adminv1.LoginRequest{Name: "ada", Password: admintest.Password})
 	a.must(err)
 	return a.bearer("login", resp.GetToken(), adminv1.Role_ROLE_ADMINISTRATOR)
 }
 
 func (a *accountSite) bearer(name, token string, most adminv1.Role) credential {
-	ctx := func() context.Context { return bearing(a.t, token) }
+	ctx := func() context.Context { return admintest.WithToken(a.t, token) }
 	return credential{name, a.connect(), ctx, most, codes.Unauthenticated}
 }
 
@@ -104,7 +104,7 @@ func (a *accountSite) certificate() credential {
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	a.must(err)
 	req := &adminv1.CreateAPITokenRequest{Account: "ada", CertificateRequest: csr}
-	made, err := a.root.CreateAPIToken(deadline(a.t), req)
+	made, err := a.root.CreateAPIToken(admintest.Deadline(a.t), req)
 	a.must(err)
 	block, _ := pem.Decode([]byte(made.GetCertificate()))
 	pair := tls.Certificate{Certificate: [][]byte{block.Bytes}, PrivateKey: key}
@@ -117,7 +117,7 @@ func (a *accountSite) firstCertificate() credential {
 }
 
 func (a *accountSite) certified(name string, pair tls.Certificate, refusal codes.Code) credential {
-	ctx := func() context.Context { return deadline(a.t) }
+	ctx := func() context.Context { return admintest.Deadline(a.t) }
 	return credential{name, a.connect(pair), ctx, adminv1.Role_ROLE_ADMINISTRATOR, refusal}
 }
 
@@ -175,7 +175,7 @@ func TestUpdateAccount_AppliesToEveryCredential(t *testing.T) {
 		step.account.Name = "ada"
 		mask := &fieldmaskpb.FieldMask{Paths: []string{"role", "subnets", "disabled"}}
 		req := &adminv1.UpdateAccountRequest{Account: step.account, UpdateMask: mask}
-		_, err := a.root.UpdateAccount(deadline(t), req)
+		_, err := a.root.UpdateAccount(admintest.Deadline(t), req)
 		a.must(err)
 		t.Run(step.name, func(t *testing.T) {
 			for _, c := range all {

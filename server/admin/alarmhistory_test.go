@@ -66,7 +66,7 @@ func (n nightNode) Status() membership.Status {
 }
 
 func newNight(t *testing.T) *night {
-	n := &night{Cluster: sample(t), t: t, folder: t.TempDir()}
+	n := &night{Cluster: admintest.Sample(t), t: t, folder: t.TempDir()}
 	n.start(0)
 	n.start(1)
 	t.Cleanup(func() { n.stop(0); n.stop(1) })

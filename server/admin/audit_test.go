@@ -20,7 +20,7 @@ import (
 
 // Every change has an audit record, regardless of its outcome. Other calls have none.
 func TestAudit_EveryChange(t *testing.T) {
-	auditEveryChange(t, sample(t), [][4]string{
+	auditEveryChange(t, admintest.Sample(t), [][4]string{
 		{"ada", "LeaseService/ReleaseLease", "lease 10.67.1.5", "granted"},
 		{"ada", "ReservationService/CreateReservation", "reservation 10.67.0.101 for scanner", "granted"},
 		{"ada", "ClusterService/DrainNode", "node n2", "begun"},
@@ -47,14 +47,14 @@ func TestAudit_EveryChangeBeforeConclusions(t *testing.T) {
 
 // auditEveryChange makes changes of several kinds, and expects these authors, methods, subjects and outcomes.
 func auditEveryChange(t *testing.T, cluster *admintest.Cluster, want [][4]string) {
-	conn := serve(t, cluster)
-	staff(t, adminv1.NewAccessServiceClient(conn), "ada", adminv1.Role_ROLE_ADMINISTRATOR)
-	ctx := login(t, conn, "ada")
+	conn := admintest.Connect(t, cluster)
+	admintest.AddAccount(t, adminv1.NewAccessServiceClient(conn), "ada", adminv1.Role_ROLE_ADMINISTRATOR)
+	ctx := admintest.Login(t, conn, "ada")
 	root, leases := adminv1.NewAccessServiceClient(conn), adminv1.NewLeaseServiceClient(conn)
 	nodes := adminv1.NewClusterServiceClient(conn)
 	for name, err := range map[string]error{
-		"read": second(leases.ListLeases(ctx, &adminv1.ListLeasesRequest{})),
-		"dry run": second(leases.ReleaseLease(ctx,
+		"read": admintest.ErrorOf(leases.ListLeases(ctx, &adminv1.ListLeasesRequest{})),
+		"dry run": admintest.ErrorOf(leases.ReleaseLease(ctx,
 			&adminv1.ReleaseLeaseRequest{Address: "10.67.1.5", ValidateOnly: true})),
 	} {
 		if err != nil {
@@ -62,11 +62,11 @@ func auditEveryChange(t *testing.T, cluster *admintest.Cluster, want [][4]string
 		}
 	}
 	for i, err := range []error{
-		second(leases.ReleaseLease(ctx, &adminv1.ReleaseLeaseRequest{Address: "10.67.1.5"})),
-		second(adminv1.NewReservationServiceClient(conn).CreateReservation(ctx, printer("10.67.0.101"))),
-		second(nodes.DrainNode(ctx, &adminv1.DrainNodeRequest{Node: "n2"})),
-		second(nodes.CreateToken(ctx, &adminv1.CreateTokenRequest{})),
-		second(leases.ImportLeases(ctx, &adminv1.ImportLeasesRequest{})),
+		admintest.ErrorOf(leases.ReleaseLease(ctx, &adminv1.ReleaseLeaseRequest{Address: "10.67.1.5"})),
+		admintest.ErrorOf(adminv1.NewReservationServiceClient(conn).CreateReservation(ctx, admintest.ScannerRequest("10.67.0.101"))),
+		admintest.ErrorOf(nodes.DrainNode(ctx, &adminv1.DrainNodeRequest{Node: "n2"})),
+		admintest.ErrorOf(nodes.CreateToken(ctx, &adminv1.CreateTokenRequest{})),
+		admintest.ErrorOf(leases.ImportLeases(ctx, &adminv1.ImportLeasesRequest{})),
 	} {
 		if err != nil {
 			t.Errorf("change %d: %v", i, err)
@@ -74,13 +74,13 @@ func auditEveryChange(t *testing.T, cluster *admintest.Cluster, want [][4]string
 	}
 	cluster.Before(func() { cluster.Apply(storage.DeleteLease{Addr: netip.MustParseAddr("10.68.0.11"), Force: true}) })
 	_, err := leases.DeleteLease(ctx, &adminv1.DeleteLeaseRequest{Address: "10.68.0.11", Force: true})
-	wantCode(t, err, codes.NotFound)
+	admintest.WantCode(t, err, codes.NotFound)
 	if _, err := root.Logout(ctx, &adminv1.LogoutRequest{}); err != nil {
 		t.Error(err)
 	}
 
 	var got [][4]string
-	for _, r := range exported(t, root, 1) {
+	for _, r := range admintest.ExportedAudit(t, root, 1) {
 		got = append(got, [4]string{r.GetAuthor(), r.GetMethod(), r.GetSubject(), r.GetOutcome()})
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -91,12 +91,12 @@ func auditEveryChange(t *testing.T, cluster *admintest.Cluster, want [][4]string
 	if n := access.Verify(trail.Records()); n != 0 || len(trail.Records()) != len(want)+1 {
 		t.Errorf("%d records, broken at %d", len(trail.Records()), n)
 	}
-	newest, err := root.ListAudit(deadline(t), &adminv1.ListAuditRequest{PageSize: 2, Author: "ada", Search: "lease"})
+	newest, err := root.ListAudit(admintest.Deadline(t), &adminv1.ListAuditRequest{PageSize: 2, Author: "ada", Search: "lease"})
 	if err != nil || len(newest.GetRecords()) != 2 || newest.GetRecords()[0].GetNumber() != uint64(len(want)+1) ||
 		newest.GetNextPageToken() == "" {
 		t.Errorf("the newest two about leases: %v, %v", newest, err)
 	}
-	next, err := root.ListAudit(deadline(t), &adminv1.ListAuditRequest{
+	next, err := root.ListAudit(admintest.Deadline(t), &adminv1.ListAuditRequest{
 		PageSize: 2, Author: "ada", Search: "lease", PageToken: newest.GetNextPageToken(),
 	})
 	if err != nil || len(next.GetRecords()) != 1 || next.GetRecords()[0].GetNumber() != 2 || next.GetNextPageToken() != "" {
@@ -106,15 +106,15 @@ func auditEveryChange(t *testing.T, cluster *admintest.Cluster, want [][4]string
 
 // A backup contains the cluster's keys, so requesting a stale backup must not bypass the audit trail.
 func TestAudit_StaleBackup(t *testing.T) {
-	cluster := sample(t)
-	conn := serve(t, cluster)
+	cluster := admintest.Sample(t)
+	conn := admintest.Connect(t, cluster)
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, lost := range []error{nil, storage.ErrNoLeader} {
 		cluster.Lose(lost)
-		stream, err := adminv1.NewBackupServiceClient(conn).CreateBackup(deadline(t), &adminv1.CreateBackupRequest{
+		stream, err := adminv1.NewBackupServiceClient(conn).CreateBackup(admintest.Deadline(t), &adminv1.CreateBackupRequest{
 			Recipients: []string{key.Recipient().String()}, Stale: true,
 		})
 		for err == nil {
@@ -125,7 +125,7 @@ func TestAudit_StaleBackup(t *testing.T) {
 		}
 	}
 	cluster.Lose(nil)
-	records := exported(t, adminv1.NewAccessServiceClient(conn), 0)
+	records := admintest.ExportedAudit(t, adminv1.NewAccessServiceClient(conn), 0)
 	var got []string
 	for _, r := range records {
 		got = append(got, r.GetMethod()+" "+r.GetOutcome())
@@ -136,38 +136,19 @@ func TestAudit_StaleBackup(t *testing.T) {
 	}
 }
 
-// exported returns the audit records after the given number.
-func exported(t *testing.T, c adminv1.AccessServiceClient, after uint64) (records []*adminv1.AuditRecord) {
-	t.Helper()
-	stream, err := c.ExportAudit(deadline(t), &adminv1.ExportAuditRequest{After: after})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for {
-		r, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return records
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		records = append(records, r.GetRecord())
-	}
-}
-
 func TestAudit_AFinishedActionIsNotListedAsBegun(t *testing.T) {
-	cluster := sample(t)
-	conn := serveWith(t, admin.Options{Cluster: cluster})
-	_, err := adminv1.NewClusterServiceClient(conn).DrainNode(deadline(t), &adminv1.DrainNodeRequest{Node: "n2"})
+	cluster := admintest.Sample(t)
+	conn := admintest.ConnectWith(t, admin.Options{Cluster: cluster})
+	_, err := adminv1.NewClusterServiceClient(conn).DrainNode(admintest.Deadline(t), &adminv1.DrainNodeRequest{Node: "n2"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	root := adminv1.NewAccessServiceClient(conn)
-	list, err := root.ListAudit(deadline(t), &adminv1.ListAuditRequest{})
+	list, err := root.ListAudit(admintest.Deadline(t), &adminv1.ListAuditRequest{})
 	if err != nil || len(list.GetRecords()) != 1 || list.GetRecords()[0].GetOutcome() != "granted" {
 		t.Errorf("listed: %v, %v; want one granted record", list, err)
 	}
-	if all := exported(t, root, 0); len(all) != 2 || all[0].GetOutcome() != "begun" {
+	if all := admintest.ExportedAudit(t, root, 0); len(all) != 2 || all[0].GetOutcome() != "begun" {
 		t.Errorf("exported: %v; want the beginning and the end", all)
 	}
 }

@@ -55,7 +55,7 @@ func newAPIRig(t *testing.T, level uint32) *apiRig {
 	r := &apiRig{
 		Cluster: admintest.SampleAt(t, level), t: t, methods: map[string]protoreflect.MethodDescriptor{},
 	}
-	r.conn = serveWith(t, admin.Options{Cluster: obliging{r.Cluster}, Sources: obliging{}})
+	r.conn = admintest.ConnectWith(t, admin.Options{Cluster: obliging{r.Cluster}, Sources: obliging{}})
 	protoregistry.GlobalFiles.RangeFilesByPackage("port67.admin.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			for k, all := 0, f.Services().Get(i).Methods(); k < all.Len(); k++ {
@@ -104,7 +104,7 @@ func changingCalls(recipient string) [][2]string {
 		{"FinalizeUpgrade", ""}, {"ApplyConfig", auditedConfig},
 		{"CreateAccount", `account {name: "ada" role: ROLE_VIEWER}`},
 		{"UpdateAccount", `account {name: "ada" role: ROLE_EDITOR} update_mask {paths: "role"}`},
-		{"SetPassword", `name: "ada" password: "` + password + `"`}, {"CreateLoginLink", `account: "ada"`},
+		{"SetPassword", `name: "ada" password: "` + admintest.Password + `"`}, {"CreateLoginLink", `account: "ada"`},
 		{"CreateAPIToken", `account: "ada" name: "job" role: ROLE_VIEWER valid_for {seconds: 600}`},
 		{"RevokeAPIToken", `id: "TOKEN"`}, {"DeleteAccount", `name: "ada"`},
 		{"CreateReservation", "reservation {" + device + "}"},
@@ -144,7 +144,7 @@ func TestAudit_AllCalls(t *testing.T) {
 		name, request := c[0], c[1]
 		switch called[name] = true; name {
 		case "RevokeAPIToken":
-			tokens, _ := adminv1.NewAccessServiceClient(r.conn).ListAPITokens(deadline(t), &adminv1.ListAPITokensRequest{})
+			tokens, _ := adminv1.NewAccessServiceClient(r.conn).ListAPITokens(admintest.Deadline(t), &adminv1.ListAPITokensRequest{})
 			request = strings.Replace(request, "TOKEN", tokens.GetApiTokens()[0].GetId(), 1)
 		case "RetryNames":
 			r.Apply(storage.LeadZones{Node: admintest.Self}, storage.NoteRecords{Term: 1, Records: []zone.Record{
@@ -156,11 +156,11 @@ func TestAudit_AllCalls(t *testing.T) {
 			<-time.After(time.Second) // The alarms are that old at most.
 		}
 		if r.methods[name].Input().Fields().ByName("validate_only") != nil {
-			if got, err := r.call(deadline(t), name, request+" validate_only: true"); err != nil || len(got) > 0 {
+			if got, err := r.call(admintest.Deadline(t), name, request+" validate_only: true"); err != nil || len(got) > 0 {
 				t.Errorf("%s as a dry run: got %v, %v, want no record", name, got, err)
 			}
 		}
-		got, err := r.call(deadline(t), name, request)
+		got, err := r.call(admintest.Deadline(t), name, request)
 		if len(got) > 0 {
 			wantValues(t, name, &got[len(got)-1])
 		}
@@ -185,11 +185,11 @@ func TestAudit_AllCalls(t *testing.T) {
 func TestAudit_WaitsForAQuorum(t *testing.T) {
 	r := newAPIRig(t, storage.Level)
 	r.Lose(storage.ErrNoLeader)
-	if got, err := r.call(deadline(t), "ForgetRelay", `address: "10.68.0.1"`); err != nil || len(got) > 0 {
+	if got, err := r.call(admintest.Deadline(t), "ForgetRelay", `address: "10.68.0.1"`); err != nil || len(got) > 0 {
 		t.Fatalf("got %v, %v", got, err)
 	}
 	r.Lose(nil)
-	for ctx := deadline(t); len(r.records()) == 0 && ctx.Err() == nil; {
+	for ctx := admintest.Deadline(t); len(r.records()) == 0 && ctx.Err() == nil; {
 		<-time.After(50 * time.Millisecond)
 	}
 	<-time.After(time.Second) // A second record would come now.

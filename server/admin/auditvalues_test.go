@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/access"
 )
@@ -25,7 +26,7 @@ func wantValues(t *testing.T, method string, r *access.Record) {
 	if len(r.Diff.Decode().Objects) == 0 && !subjectSaysAll {
 		t.Errorf("%s: the record has no old and new values", method)
 	}
-	for _, secret := range []string{password, "argon2", "Token 1", "Bearer 1", "0123456789abcdef", "p67_"} {
+	for _, secret := range []string{admintest.Password, "argon2", "Token 1", "Bearer 1", "0123456789abcdef", "p67_"} {
 		if strings.Contains(r.Diff.Text, secret) {
 			t.Errorf("%s: the record has the secret %q: %s", method, secret, r.Diff.Text)
 		}
@@ -35,7 +36,7 @@ func wantValues(t *testing.T, method string, r *access.Record) {
 // values calls a method, and returns the values of its last record in words.
 func (r *apiRig) values(name, request string) string {
 	r.t.Helper()
-	got, err := r.call(deadline(r.t), name, request)
+	got, err := r.call(admintest.Deadline(r.t), name, request)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -80,7 +81,7 @@ func TestAudit_OldAndNewValues(t *testing.T) {
 	for hours := 3; hours < 40; hours++ {
 		r.values("ApplyConfig", fmt.Sprintf(source, hours))
 	}
-	list, err := adminv1.NewAccessServiceClient(r.conn).ListAudit(deadline(t), &adminv1.ListAuditRequest{Search: "ticket 7"})
+	list, err := adminv1.NewAccessServiceClient(r.conn).ListAudit(admintest.Deadline(t), &adminv1.ListAuditRequest{Search: "ticket 7"})
 	if got := list.GetRecords(); len(got) != 1 || !strings.Contains(got[0].GetChanges()[0], "from 1h to 2h") {
 		t.Errorf("after the revision is gone: got %v, %v", got, err)
 	}
@@ -115,7 +116,7 @@ func TestAudit_PagesFitTheDefaultLimitOfGRPC(t *testing.T) {
 	listed := 0
 	req := &adminv1.ListAuditRequest{Author: "ada", PageSize: 5000}
 	for listed == 0 || req.GetPageToken() != "" {
-		page, err := adminv1.NewAccessServiceClient(r.conn).ListAudit(deadline(t), req)
+		page, err := adminv1.NewAccessServiceClient(r.conn).ListAudit(admintest.Deadline(t), req)
 		if err != nil || len(page.GetRecords()) == 0 {
 			t.Fatalf("after %d records: got an empty page, with the error %v", listed, err)
 		}
@@ -140,7 +141,7 @@ func TestAudit_NoValuesBelowTheirLevel(t *testing.T) {
 func TestAudit_ValuesOfAccountsAreForAdministrators(t *testing.T) {
 	a := newAccountSite(t)
 	ada := a.token("token", administrator)
-	robot(t, a.root, "bob", adminv1.Role_ROLE_OPERATOR)
+	admintest.AddProgramAccount(t, a.root, "bob", adminv1.Role_ROLE_OPERATOR)
 	a.update(&adminv1.Account{Name: "bob", Role: administrator, Subnets: []string{"10.99.0.0/16"}})
 	for _, account := range []*adminv1.Account{
 		{Name: "ada", Role: administrator},

@@ -34,8 +34,8 @@ import (
 func TestMutualTLS(t *testing.T) {
 	ours, theirs := admintest.NewAuthority(t), admintest.NewAuthority(t)
 	node := ours.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	cluster := sample(t)
-	s := run(t, admin.Options{
+	cluster := admintest.Sample(t)
+	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0",
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, ours.Pool(), nil },
 	})
@@ -58,21 +58,21 @@ func TestMutualTLS(t *testing.T) {
 		"none":            {nil, codes.Unauthenticated, "log in"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			conn := dial(t, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{
+			conn := admintest.Dial(t, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{
 				Certificates: c.certs, InsecureSkipVerify: true,
 			})), grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 				var d net.Dialer
 				return d.DialContext(ctx, "tcp", s.Addr().String())
 			}))
 			client := adminv1.NewReservationServiceClient(conn)
-			_, err := client.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: "10.67.0.100"})
-			if s := wantCode(t, err, c.code); !strings.Contains(s.Message(), c.text) {
+			_, err := client.DeleteReservation(admintest.Deadline(t), &adminv1.DeleteReservationRequest{Key: "10.67.0.100"})
+			if s := admintest.WantCode(t, err, c.code); !strings.Contains(s.Message(), c.text) {
 				t.Errorf("%q does not say %q", s.Message(), c.text)
 			}
 			if c.code != codes.OK {
 				return
 			}
-			r, err := adminv1.NewConfigServiceClient(conn).GetConfig(deadline(t), &adminv1.GetConfigRequest{})
+			r, err := adminv1.NewConfigServiceClient(conn).GetConfig(admintest.Deadline(t), &adminv1.GetConfigRequest{})
 			if err != nil || r.GetRevision().GetAuthor() != "ada" {
 				t.Errorf("got %v, %v, want ada as the author", r, err)
 			}
@@ -84,11 +84,11 @@ func TestMutualTLS(t *testing.T) {
 func TestAdminPort_WantsTLS(t *testing.T) {
 	authority := admintest.NewAuthority(t)
 	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	s := run(t, admin.Options{
-		Cluster: sample(t), Listen: "127.0.0.1:0",
+	s := admintest.Serve(t, admin.Options{
+		Cluster: admintest.Sample(t), Listen: "127.0.0.1:0",
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, authority.Pool(), nil },
 	})
-	req, err := http.NewRequestWithContext(deadline(t), http.MethodGet, "http://"+s.Addr().String()+"/v1/leases", nil)
+	req, err := http.NewRequestWithContext(admintest.Deadline(t), http.MethodGet, "http://"+s.Addr().String()+"/v1/leases", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,8 +103,8 @@ func TestAdminPort_WantsTLS(t *testing.T) {
 }
 
 func TestHealth(t *testing.T) {
-	conn := serve(t, sample(t))
-	resp, err := healthv1.NewHealthClient(conn).Check(deadline(t), &healthv1.HealthCheckRequest{})
+	conn := admintest.Connect(t, admintest.Sample(t))
+	resp, err := healthv1.NewHealthClient(conn).Check(admintest.Deadline(t), &healthv1.HealthCheckRequest{})
 	if err != nil || resp.GetStatus() != healthv1.HealthCheckResponse_SERVING {
 		t.Errorf("got %v, %v, want SERVING", resp, err)
 	}
@@ -112,7 +112,7 @@ func TestHealth(t *testing.T) {
 
 func TestSocket_ModeAndStaleFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run", "admin.sock")
-	cluster := sample(t)
+	cluster := admintest.Sample(t)
 	first, err := admintest.NewServer(admin.Options{Cluster: cluster, Socket: path})
 	if err != nil {
 		t.Fatal(err)
@@ -192,7 +192,7 @@ func TestNewServer_GroupNotPermitted(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "admin.sock")
-	s, err := admintest.NewServer(admin.Options{Cluster: sample(t), Socket: path, SocketGroup: "64321"})
+	s, err := admintest.NewServer(admin.Options{Cluster: admintest.Sample(t), Socket: path, SocketGroup: "64321"})
 	if !errors.Is(err, unix.EOPNOTSUPP) {
 		if err != nil {
 			t.Fatal(err)
@@ -216,15 +216,15 @@ func TestNewServer_GroupNotPermitted(t *testing.T) {
 func noIdentity() (cert tls.Certificate, pool *x509.CertPool, err error) { return cert, pool, nil }
 
 func TestSocket_AuthorIsTheUser(t *testing.T) {
-	conn := serve(t, sample(t))
-	resp, err := adminv1.NewReservationServiceClient(conn).CreateReservation(deadline(t), printer("10.67.0.101"))
+	conn := admintest.Connect(t, admintest.Sample(t))
+	resp, err := adminv1.NewReservationServiceClient(conn).CreateReservation(admintest.Deadline(t), admintest.ScannerRequest("10.67.0.101"))
 	if err != nil || !strings.HasSuffix(resp.GetReservation().GetCreatedBy(), " via socket") {
 		t.Errorf("got %v, %v, want a creator via socket", resp, err)
 	}
 	configs := adminv1.NewConfigServiceClient(conn)
-	_, err = configs.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: admintest.Source + theirSubnet})
-	wantCode(t, err, codes.OK)
-	r, err := configs.GetConfig(deadline(t), &adminv1.GetConfigRequest{})
+	_, err = configs.ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{Source: admintest.Source + admintest.TheirSubnet})
+	admintest.WantCode(t, err, codes.OK)
+	r, err := configs.GetConfig(admintest.Deadline(t), &adminv1.GetConfigRequest{})
 	if err != nil || !strings.HasSuffix(r.GetRevision().GetAuthor(), " via socket") {
 		t.Errorf("got %v, %v, want an author via socket", r, err)
 	}
@@ -233,7 +233,7 @@ func TestSocket_AuthorIsTheUser(t *testing.T) {
 // An account's certificate authenticates as that account until it is revoked or the account is deleted.
 // Unlike the first certificate, it never falls back to the administrator role.
 func TestCreateAPIToken_Certificate(t *testing.T) {
-	ours, c := admintest.NewAuthority(t), sample(t)
+	ours, c := admintest.NewAuthority(t), admintest.Sample(t)
 	node := ours.Named(t, "")
 	roots := x509.NewCertPool()
 	c.Read(func(v storage.View) {
@@ -245,39 +245,39 @@ func TestCreateAPIToken_Certificate(t *testing.T) {
 		roots.AddCert(cert)
 	})
 	socket := filepath.Join(t.TempDir(), "admin.sock")
-	s := run(t, admin.Options{
+	s := admintest.Serve(t, admin.Options{
 		Cluster: c, Listen: "127.0.0.1:0", Socket: socket,
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, roots, nil },
 	})
-	local := adminv1.NewAccessServiceClient(dial(t, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(dialUnix(socket))))
-	_, err := local.CreateAccount(deadline(t), &adminv1.CreateAccountRequest{
+	local := adminv1.NewAccessServiceClient(admintest.Dial(t, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithContextDialer(admintest.DialUnix(socket))))
+	_, err := local.CreateAccount(admintest.Deadline(t), &adminv1.CreateAccountRequest{
 		Account: &adminv1.Account{Name: "ada", Role: adminv1.Role_ROLE_EDITOR},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = local.CreateAPIToken(deadline(t), &adminv1.CreateAPITokenRequest{
+	_, err = local.CreateAPIToken(admintest.Deadline(t), &adminv1.CreateAPITokenRequest{
 		Account: "ada", CertificateRequest: []byte("x"),
 	})
-	wantCode(t, err, codes.InvalidArgument)
+	admintest.WantCode(t, err, codes.InvalidArgument)
 	id, remote := certifiedCaller(t, local, s.Addr().String())
-	who, err := remote.WhoAmI(deadline(t), &adminv1.WhoAmIRequest{})
+	who, err := remote.WhoAmI(admintest.Deadline(t), &adminv1.WhoAmIRequest{})
 	if err != nil || who.GetName() != "ada" || who.GetRole() != adminv1.Role_ROLE_VIEWER ||
 		who.GetAuthMethod() != "certificate" || who.GetExpireTime() == nil {
 		t.Errorf("got %v, %v; want ada as a viewer", who, err)
 	}
-	if _, err = local.RevokeAPIToken(deadline(t), &adminv1.RevokeAPITokenRequest{Id: id}); err != nil {
+	if _, err = local.RevokeAPIToken(admintest.Deadline(t), &adminv1.RevokeAPITokenRequest{Id: id}); err != nil {
 		t.Fatal(err)
 	}
-	_, err = remote.WhoAmI(deadline(t), &adminv1.WhoAmIRequest{})
-	wantCode(t, err, codes.Unauthenticated)
+	_, err = remote.WhoAmI(admintest.Deadline(t), &adminv1.WhoAmIRequest{})
+	admintest.WantCode(t, err, codes.Unauthenticated)
 	_, remote = certifiedCaller(t, local, s.Addr().String())
-	if _, err = local.DeleteAccount(deadline(t), &adminv1.DeleteAccountRequest{Name: "ada"}); err != nil {
+	if _, err = local.DeleteAccount(admintest.Deadline(t), &adminv1.DeleteAccountRequest{Name: "ada"}); err != nil {
 		t.Fatal(err)
 	}
-	_, err = remote.WhoAmI(deadline(t), &adminv1.WhoAmIRequest{})
-	wantCode(t, err, codes.Unauthenticated)
+	_, err = remote.WhoAmI(admintest.Deadline(t), &adminv1.WhoAmIRequest{})
+	admintest.WantCode(t, err, codes.Unauthenticated)
 }
 
 // certifiedCaller issues a read-only certificate for ada, and returns its ID and a client that uses it.
@@ -292,14 +292,14 @@ func certifiedCaller(t *testing.T, local adminv1.AccessServiceClient, addr strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	made, err := local.CreateAPIToken(deadline(t), &adminv1.CreateAPITokenRequest{
+	made, err := local.CreateAPIToken(admintest.Deadline(t), &adminv1.CreateAPITokenRequest{
 		Account: "ada", Role: adminv1.Role_ROLE_VIEWER, CertificateRequest: csr,
 	})
 	if err != nil || made.GetToken() != "" {
 		t.Fatalf("got %v, %v; want a certificate and no token", made, err)
 	}
 	block, _ := pem.Decode([]byte(made.GetCertificate()))
-	return made.GetApiToken().GetId(), adminv1.NewAccessServiceClient(dial(t,
+	return made.GetApiToken().GetId(), adminv1.NewAccessServiceClient(admintest.Dial(t,
 		grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{
 			Certificates: []tls.Certificate{{Certificate: [][]byte{block.Bytes}, PrivateKey: key}}, InsecureSkipVerify: true,
 		})), grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {

@@ -20,10 +20,10 @@ import (
 func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
 	var memory atomic.Int64
 	memory.Store(1 << 40)
-	socket, ctx := filepath.Join(t.TempDir(), "s"), deadline(t)
-	c := sample(t)
-	admin.SetMemory(run(t, admin.Options{Cluster: c, Socket: socket}), memory.Load)
-	conn := dial(t, grpc.WithContextDialer(dialUnix(socket)), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	socket, ctx := filepath.Join(t.TempDir(), "s"), admintest.Deadline(t)
+	c := admintest.Sample(t)
+	admin.SetMemory(admintest.Serve(t, admin.Options{Cluster: c, Socket: socket}), memory.Load)
+	conn := admintest.Dial(t, grpc.WithContextDialer(admintest.DialUnix(socket)), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	configs := adminv1.NewConfigServiceClient(conn)
 	large := admintest.Source + strings.Repeat("#"+strings.Repeat("x", 999)+"\n", 2200)
 	applied, err := configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{Source: large})
@@ -33,7 +33,7 @@ func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
 	memory.Store(1 << 20)
 	refused := func(_ any, err error) {
 		t.Helper()
-		if got := wantCode(t, err, codes.ResourceExhausted); !strings.Contains(fmt.Sprint(got), "more memory") {
+		if got := admintest.WantCode(t, err, codes.ResourceExhausted); !strings.Contains(fmt.Sprint(got), "more memory") {
 			t.Errorf("got %v, want the remedy", got)
 		}
 	}
@@ -47,16 +47,16 @@ func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
 		Table: []byte(strings.Repeat("10.67.0.9,02:67:00:00:00:09\n", 10_000)),
 	}))
 	key, err := age.GenerateX25519Identity()
-	wantCode(t, err, codes.OK)
+	admintest.WantCode(t, err, codes.OK)
 	recipient := key.Recipient().String()
 	stream, err := adminv1.NewBackupServiceClient(conn).CreateBackup(ctx, &adminv1.CreateBackupRequest{Recipients: []string{recipient}})
-	wantCode(t, err, codes.OK)
+	admintest.WantCode(t, err, codes.OK)
 	refused(stream.Recv())
-	if d, err := configs.DiffConfig(ctx, otherDomain()); err != nil || d.GetRehearsal().GetFailure() != "" {
+	if d, err := configs.DiffConfig(ctx, admintest.OtherDomainDiff()); err != nil || d.GetRehearsal().GetFailure() != "" {
 		t.Errorf("a small text: got %v, %v; want a forecast", d, err)
 	}
 	_, err = configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{Source: admintest.Source})
-	wantCode(t, err, codes.OK)
+	admintest.WantCode(t, err, codes.OK)
 	onLargeBase := fmt.Sprintf("# Revision %d of the configuration\n%s", applied.GetRevision(), admintest.Source)
 	refused(configs.DiffConfig(ctx, &adminv1.DiffConfigRequest{Source: onLargeBase}))
 	refused(configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{Source: onLargeBase}))

@@ -20,14 +20,14 @@ func TestSiteCertificate_OnlyForItsNames(t *testing.T) {
 	node := ours.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	site := admintest.NewAuthority(t).Named(t, "")
 	site.Leaf = &x509.Certificate{DNSNames: []string{"*.example.org", "port67"}}
-	s := run(t, admin.Options{
-		Cluster: sample(t), Listen: "127.0.0.1:0",
+	s := admintest.Serve(t, admin.Options{
+		Cluster: admintest.Sample(t), Listen: "127.0.0.1:0",
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, ours.Pool(), nil },
 		Site:     func() (*tls.Certificate, error) { return &site, nil },
 	})
 	for name, want := range map[string]bool{"dhcp.example.org": true, "n1": false, "port67": false, "": false} {
 		dialer := tls.Dialer{Config: &tls.Config{ServerName: name, InsecureSkipVerify: true}}
-		conn, err := dialer.DialContext(deadline(t), "tcp", s.Addr().String())
+		conn, err := dialer.DialContext(admintest.Deadline(t), "tcp", s.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,8 +44,8 @@ func TestRetiredAuthority_AnOpenConnectionLosesItsRights(t *testing.T) {
 	node := old.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	var trusted atomic.Pointer[x509.CertPool]
 	trusted.Store(old.Pool())
-	s := run(t, admin.Options{
-		Cluster: sample(t), Listen: "127.0.0.1:0",
+	s := admintest.Serve(t, admin.Options{
+		Cluster: admintest.Sample(t), Listen: "127.0.0.1:0",
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, trusted.Load(), nil },
 	})
 	conn, err := grpc.NewClient("passthrough:///"+s.Addr().String(), grpc.WithNoProxy(),
@@ -58,10 +58,10 @@ func TestRetiredAuthority_AnOpenConnectionLosesItsRights(t *testing.T) {
 	}
 	defer conn.Close()
 	nodes := adminv1.NewClusterServiceClient(conn)
-	if _, err := nodes.ListNodes(deadline(t), &adminv1.ListNodesRequest{}); err != nil {
+	if _, err := nodes.ListNodes(admintest.Deadline(t), &adminv1.ListNodesRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	trusted.Store(admintest.NewAuthority(t).Pool())
-	_, err = nodes.ListNodes(deadline(t), &adminv1.ListNodesRequest{})
-	wantCode(t, err, codes.Unauthenticated)
+	_, err = nodes.ListNodes(admintest.Deadline(t), &adminv1.ListNodesRequest{})
+	admintest.WantCode(t, err, codes.Unauthenticated)
 }

@@ -31,7 +31,7 @@ type cutOff struct {
 }
 
 func newCutOff(t *testing.T) *cutOff {
-	c := &cutOff{Cluster: sample(t), refused: make(chan struct{}, 1)}
+	c := &cutOff{Cluster: admintest.Sample(t), refused: make(chan struct{}, 1)}
 	c.cut.Store(true)
 	return c
 }
@@ -73,7 +73,7 @@ func (c *cutOff) outlastBookings(t *testing.T) {
 	for range 2 { // The first value may be from before.
 		select {
 		case <-c.refused:
-		case <-deadline(t).Done():
+		case <-admintest.Deadline(t).Done():
 			t.Fatal("the node looks for expiries without asking the leader")
 		}
 	}
@@ -88,16 +88,16 @@ func TestWatchEvents_OnlyACurrentNodeReportsAnExpiry(t *testing.T) {
 	t.Parallel()
 	c := newCutOff(t)
 	leases := []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_LEASE}
-	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{Kinds: leases})
+	l, _ := admintest.WatchEvents(t, admintest.Connect(t, c), &adminv1.WatchEventsRequest{Kinds: leases})
 	c.outlastBookings(t)
-	l.want("10.67.1.5 renewed: laptop 02:67:00:00:00:05", "10.68.0.11 expired: camera 02:67:00:00:00:08")
+	l.Want("10.67.1.5 renewed: laptop 02:67:00:00:00:05", "10.68.0.11 expired: camera 02:67:00:00:00:08")
 }
 
 func TestWatchLeases_OnlyACurrentNodeReportsAnExpiry(t *testing.T) {
 	t.Parallel()
 	c := newCutOff(t)
-	client := adminv1.NewLeaseServiceClient(serve(t, c))
-	stream, err := client.WatchLeases(deadline(t), &adminv1.WatchLeasesRequest{Search: "laptop"})
+	client := adminv1.NewLeaseServiceClient(admintest.Connect(t, c))
+	stream, err := client.WatchLeases(admintest.Deadline(t), &adminv1.WatchLeasesRequest{Search: "laptop"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestCreateBackup_FailsWithoutAQuorum(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := adminv1.NewBackupServiceClient(serve(t, newCutOff(t)))
+	client := adminv1.NewBackupServiceClient(admintest.Connect(t, newCutOff(t)))
 	for kind, after := range map[string][]*adminv1.BackupEnd{"full": nil, "incremental": {{Index: 1}}} {
 		req := &adminv1.CreateBackupRequest{Recipients: []string{key.Recipient().String()}, After: after}
 		stream, err := client.CreateBackup(t.Context(), req) // The timer of a scheduled backup sets no deadline.

@@ -12,28 +12,11 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
-	"port67/storage"
-	"port67/storage/lease"
 )
-
-// dated returns a cluster with a calendar, and a function that does what a new leader does.
-func dated(t *testing.T) (c *admintest.Cluster, lead func() time.Time) {
-	t.Helper()
-	c = sample(t)
-	lead = func() time.Time {
-		c.Advance(time.Second)
-		var now lease.Instant
-		c.Read(func(v storage.View) { now = v.Clock() })
-		c.Apply(storage.Checkpoint{Wall: c.Wall(now).Unix()})
-		return c.Wall(now)
-	}
-	lead()
-	return c, lead
-}
 
 func tokenFor(t *testing.T, root adminv1.AccessServiceClient, valid time.Duration) *adminv1.CreateAPITokenResponse {
 	t.Helper()
-	made, err := root.CreateAPIToken(deadline(t), &adminv1.CreateAPITokenRequest{Account: "robot", ValidFor: durationpb.New(valid)})
+	made, err := root.CreateAPIToken(admintest.Deadline(t), &adminv1.CreateAPITokenRequest{Account: "robot", ValidFor: durationpb.New(valid)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,10 +24,10 @@ func tokenFor(t *testing.T, root adminv1.AccessServiceClient, valid time.Duratio
 }
 
 func TestOutage_LeasesKeepTheirDates(t *testing.T) {
-	c, lead := dated(t)
-	client := adminv1.NewLeaseServiceClient(serve(t, c))
+	c, lead := admintest.SampleWithCalendar(t)
+	client := adminv1.NewLeaseServiceClient(admintest.Connect(t, c))
 	get := func() *adminv1.Lease {
-		r, err := client.GetLease(deadline(t), &adminv1.GetLeaseRequest{Address: "10.67.1.5"})
+		r, err := client.GetLease(admintest.Deadline(t), &adminv1.GetLeaseRequest{Address: "10.67.1.5"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,23 +41,23 @@ func TestOutage_LeasesKeepTheirDates(t *testing.T) {
 	if got := get(); !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	r, err := client.ListLeaseHistory(deadline(t), &adminv1.ListLeaseHistoryRequest{Address: "10.67.1.5", At: timestamppb.New(now)})
+	r, err := client.ListLeaseHistory(admintest.Deadline(t), &adminv1.ListLeaseHistoryRequest{Address: "10.67.1.5", At: timestamppb.New(now)})
 	if err != nil || !r.GetHoldings()[0].GetHeld() {
 		t.Errorf("got %v, %v, want the address to be held", r, err)
 	}
 }
 
 func TestOutage_CountsAgainstTokens(t *testing.T) {
-	c, lead := dated(t)
-	root := adminv1.NewAccessServiceClient(serve(t, c))
-	robot(t, root, "robot", adminv1.Role_ROLE_VIEWER)
+	c, lead := admintest.SampleWithCalendar(t)
+	root := adminv1.NewAccessServiceClient(admintest.Connect(t, c))
+	admintest.AddProgramAccount(t, root, "robot", adminv1.Role_ROLE_VIEWER)
 	short, long := tokenFor(t, root, time.Hour), tokenFor(t, root, 100*time.Hour)
 	c.Stand(72 * time.Hour)
-	wantCode(t, second(root.WhoAmI(bearing(t, short.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
+	admintest.WantCode(t, admintest.ErrorOf(root.WhoAmI(admintest.WithToken(t, short.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
 	lead()
-	wantCode(t, second(root.WhoAmI(bearing(t, short.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
+	admintest.WantCode(t, admintest.ErrorOf(root.WhoAmI(admintest.WithToken(t, short.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
 	for _, made := range []*adminv1.CreateAPITokenResponse{long, tokenFor(t, root, time.Hour)} {
-		me, err := root.WhoAmI(bearing(t, made.GetToken()), &adminv1.WhoAmIRequest{})
+		me, err := root.WhoAmI(admintest.WithToken(t, made.GetToken()), &adminv1.WhoAmIRequest{})
 		if want := made.GetApiToken().GetExpireTime(); err != nil || !proto.Equal(me.GetExpireTime(), want) {
 			t.Errorf("got %v, %v, want a token until %v", me, err, want)
 		}
@@ -83,12 +66,12 @@ func TestOutage_CountsAgainstTokens(t *testing.T) {
 
 func TestExpiry_OnlyTokensInUseRaiseAnAlarm(t *testing.T) {
 	const day = 24 * time.Hour
-	c := sample(t)
-	conn := serve(t, c)
+	c := admintest.Sample(t)
+	conn := admintest.Connect(t, c)
 	root := adminv1.NewAccessServiceClient(conn)
-	robot(t, root, "robot", adminv1.Role_ROLE_VIEWER)
+	admintest.AddProgramAccount(t, root, "robot", adminv1.Role_ROLE_VIEWER)
 	use := func(made *adminv1.CreateAPITokenResponse) {
-		if _, err := root.WhoAmI(bearing(t, made.GetToken()), &adminv1.WhoAmIRequest{}); err != nil {
+		if _, err := root.WhoAmI(admintest.WithToken(t, made.GetToken()), &adminv1.WhoAmIRequest{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -101,7 +84,7 @@ func TestExpiry_OnlyTokensInUseRaiseAnAlarm(t *testing.T) {
 	use(early)
 	use(used)
 	var got []string
-	for ctx := deadline(t); got == nil; <-time.After(20 * time.Millisecond) {
+	for ctx := admintest.Deadline(t); got == nil; <-time.After(20 * time.Millisecond) {
 		list, err := adminv1.NewAlarmServiceClient(conn).ListAlarms(ctx, &adminv1.ListAlarmsRequest{})
 		if err != nil {
 			t.Fatal(err)
@@ -118,13 +101,13 @@ func TestExpiry_OnlyTokensInUseRaiseAnAlarm(t *testing.T) {
 }
 
 func TestExpiry_AlarmOutlastsTheToken(t *testing.T) {
-	c, _ := dated(t)
-	conn, ctx := serve(t, c), deadline(t)
+	c, _ := admintest.SampleWithCalendar(t)
+	conn, ctx := admintest.Connect(t, c), admintest.Deadline(t)
 	root := adminv1.NewAccessServiceClient(conn)
-	robot(t, root, "robot", adminv1.Role_ROLE_VIEWER)
+	admintest.AddProgramAccount(t, root, "robot", adminv1.Role_ROLE_VIEWER)
 	made := tokenFor(t, root, 240*time.Hour)
 	c.Advance(241 * time.Hour)
-	wantCode(t, second(root.WhoAmI(bearing(t, made.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
+	admintest.WantCode(t, admintest.ErrorOf(root.WhoAmI(admintest.WithToken(t, made.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
 	for got := ""; !strings.Contains(got, "is in use, but expired on"); <-time.After(20 * time.Millisecond) {
 		list, err := adminv1.NewAlarmServiceClient(conn).ListAlarms(ctx, &adminv1.ListAlarmsRequest{})
 		if err != nil {

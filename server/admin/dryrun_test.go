@@ -17,7 +17,7 @@ import (
 
 // A dry run has the same status as the real call, and leaves the state as it is.
 func TestDryRun_SameResult(t *testing.T) {
-	low, high := admintest.SampleAt(t, feature.Records-1), sample(t)
+	low, high := admintest.SampleAt(t, feature.Records-1), admintest.Sample(t)
 	const apply = adminv1.ConfigService_ApplyConfig_FullMethodName
 	text := func(s string) proto.Message { return &adminv1.ApplyConfigRequest{Source: s} }
 	const plain = "subnets: [{prefix: 10.67.0.0/16}]\n"
@@ -55,14 +55,14 @@ func TestDryRun_SameResult(t *testing.T) {
 			c.cluster.Freeze(func(storage.View) {}).WriteTo(&b)
 			return b.String()
 		}
-		conn, before := serve(t, c.cluster), snapshot()
+		conn, before := admintest.Connect(t, c.cluster), snapshot()
 		dry := proto.Clone(c.req).ProtoReflect()
 		dry.Set(dry.Descriptor().Fields().ByName("validate_only"), protoreflect.ValueOfBool(true))
-		got := status.Convert(conn.Invoke(deadline(t), c.method, dry.Interface(), &emptypb.Empty{}))
+		got := status.Convert(conn.Invoke(admintest.Deadline(t), c.method, dry.Interface(), &emptypb.Empty{}))
 		if snapshot() != before {
 			t.Errorf("%d, %s: the dry run has changed the state", i, c.method)
 		}
-		want := status.Convert(conn.Invoke(deadline(t), c.method, c.req, &emptypb.Empty{}))
+		want := status.Convert(conn.Invoke(admintest.Deadline(t), c.method, c.req, &emptypb.Empty{}))
 		if (want.Err() == nil) != (c.refusal == "") || !strings.Contains(want.Message(), c.refusal) {
 			t.Errorf("%d, %s: got %v, want %q", i, c.method, want.Err(), c.refusal)
 		}

@@ -65,9 +65,9 @@ func TestDeleteLease_P1_NeedsEveryMember(t *testing.T) {
 				c.Apply([]storage.Command{storage.Tick{}, again, storage.ReleaseLease{Addr: address}}[:tc.between+1]...)
 				return tc.confirms
 			}
-			_, err := adminv1.NewLeaseServiceClient(serve(t, c)).DeleteLease(deadline(t),
+			_, err := adminv1.NewLeaseServiceClient(admintest.Connect(t, c)).DeleteLease(admintest.Deadline(t),
 				&adminv1.DeleteLeaseRequest{Address: address.String(), Force: true})
-			if s := wantCode(t, err, codes.FailedPrecondition); !strings.Contains(s.Message(), tc.words) {
+			if s := admintest.WantCode(t, err, codes.FailedPrecondition); !strings.Contains(s.Message(), tc.words) {
 				t.Errorf("%s: got %q, want %q in it", tc.name, s.Message(), tc.words)
 			}
 			c.Read(func(v storage.View) {
@@ -85,19 +85,19 @@ func TestDeleteLease_P1_ARevocableLeaseNeedsEveryMember(t *testing.T) {
 	firmware.Firmware = true
 	s.asks(firmware, "10.67.1.5", storage.Selecting)
 	c := &unreliable{Cluster: s.Cluster, silent: true, confirms: func() bool { return false }}
-	_, err := adminv1.NewLeaseServiceClient(serve(t, c)).DeleteLease(deadline(t),
+	_, err := adminv1.NewLeaseServiceClient(admintest.Connect(t, c)).DeleteLease(admintest.Deadline(t),
 		&adminv1.DeleteLeaseRequest{Address: "10.67.1.5", Force: true})
-	wantCode(t, err, codes.FailedPrecondition)
+	admintest.WantCode(t, err, codes.FailedPrecondition)
 }
 
 func TestAdvanceTime_P1_NeedsEveryMember(t *testing.T) {
 	for confirmations, want := range []codes.Code{codes.FailedPrecondition, codes.DeadlineExceeded} {
 		asked := 0
-		c := &unreliable{Cluster: sample(t), confirms: func() bool { asked++; return asked <= confirmations }}
+		c := &unreliable{Cluster: admintest.Sample(t), confirms: func() bool { asked++; return asked <= confirmations }}
 		before := c.Status().Clock
-		_, err := adminv1.NewClusterServiceClient(serve(t, c)).AdvanceTime(deadline(t),
+		_, err := adminv1.NewClusterServiceClient(admintest.Connect(t, c)).AdvanceTime(admintest.Deadline(t),
 			&adminv1.AdvanceTimeRequest{By: durationpb.New(time.Hour)})
-		s := wantCode(t, err, want)
+		s := admintest.WantCode(t, err, want)
 		advanced := c.Status().Clock >= before+3600
 		if advanced != (confirmations > 0) || advanced != strings.Contains(s.Message(), "do not repeat") {
 			t.Errorf("after %d confirmations: advanced: %v, and the message is %q", confirmations, advanced, s.Message())

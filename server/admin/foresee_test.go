@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,46 +16,26 @@ import (
 	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/lease"
-	"port67/storage/membership"
 )
 
-func wantWords(t *testing.T, got any, err error, words ...string) {
-	t.Helper()
-	for _, w := range words {
-		if err != nil || !strings.Contains(fmt.Sprint(got), w) {
-			t.Errorf("got %v, %v; want %q", got, err, w)
-		}
-	}
-}
-
-// addRecord creates a reservation, and returns its warnings.
-func addRecord(t *testing.T, api adminv1.ReservationServiceClient, r *adminv1.Reservation) []string {
-	t.Helper()
-	resp, err := api.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{Reservation: r})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return resp.GetWarnings()
-}
-
 func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
-	c := sample(t)
-	api := adminv1.NewReservationServiceClient(serveRemembering(t, c))
-	own := addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.11", Hardware: []string{"02:67:00:00:00:08"}})
+	c := admintest.Sample(t)
+	api := adminv1.NewReservationServiceClient(admintest.ConnectRemembering(t, c))
+	own := admintest.AddRecord(t, api, &adminv1.Reservation{Address: "10.68.0.11", Hardware: []string{"02:67:00:00:00:08"}})
 	if len(own) > 0 {
 		t.Errorf("a device's own address: got %q, want no warning", own)
 	}
-	wantWords(t, addRecord(t, api, &adminv1.Reservation{
+	admintest.WantWords(t, admintest.AddRecord(t, api, &adminv1.Reservation{
 		Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:77"},
 		Options: []*adminv1.Option{{Name: "routers", Value: "10.99.9.9"}},
 	}), nil, "02:67:00:00:00:05 has a lease for 10.67.1.5, and will lose it", "10.99.9.9 lies outside 10.67.0.0/16")
 	move := func(address, when string) {
 		t.Helper()
-		moved, err := api.UpdateReservation(deadline(t), &adminv1.UpdateReservationRequest{
+		moved, err := api.UpdateReservation(admintest.Deadline(t), &adminv1.UpdateReservationRequest{
 			Key: "10.68.0.11", Reservation: &adminv1.Reservation{Address: address}, ValidateOnly: true,
 			UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"address"}},
 		})
-		wantWords(t, moved.GetWarnings(), err, "has 10.68.0.11 now, and gets "+address+" "+when)
+		admintest.WantWords(t, moved.GetWarnings(), err, "has 10.68.0.11 now, and gets "+address+" "+when)
 	}
 	move("10.68.0.99", "when it restarts")
 	c.Apply(admintest.Bind(admintest.Client(0x35, "guest"), "10.68.0.0/24", "10.68.0.16"))
@@ -64,73 +43,61 @@ func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
 }
 
 func TestDeviceName_AClientCannotTakeOrBlockAReservation(t *testing.T) {
-	c := sample(t)
-	conn := serveRemembering(t, c)
+	c := admintest.Sample(t)
+	conn := admintest.ConnectRemembering(t, c)
 	api := adminv1.NewReservationServiceClient(conn)
-	addRecord(t, api, &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:05"}, Name: "Lab: 1"})
-	_, err := api.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: "laptop"})
-	wantCode(t, err, codes.NotFound)
+	admintest.AddRecord(t, api, &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:05"}, Name: "Lab: 1"})
+	_, err := api.DeleteReservation(admintest.Deadline(t), &adminv1.DeleteReservationRequest{Key: "laptop"})
+	admintest.WantCode(t, err, codes.NotFound)
 	c.Apply(admintest.Bind(admintest.Client(0x35, "printer"), "10.68.0.0/24", "10.68.0.16"))
 	for name, address := range map[string]string{"printer": "10.67.0.100", "Lab: 1": "10.67.1.5"} {
-		gone, err := api.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: name})
-		wantWords(t, gone.GetReservation().GetAddress(), err, address)
+		gone, err := api.DeleteReservation(admintest.Deadline(t), &adminv1.DeleteReservationRequest{Key: name})
+		admintest.WantWords(t, gone.GetReservation().GetAddress(), err, address)
 	}
 }
 
 func TestListDevices_EqualPortsOfTwoSwitches(t *testing.T) {
-	conn := serveRemembering(t, sample(t))
+	conn := admintest.ConnectRemembering(t, admintest.Sample(t))
 	for i, name := range []string{"cam-a", "cam-b"} {
-		addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{
+		admintest.AddRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{
 			Address: fmt.Sprint("10.68.0.5", i), Name: name, CircuitId: []string{"text:p2"},
 			RemoteId: []string{"text:" + name},
 		})
 	}
-	if rows := deviceRows(t, adminv1.NewDeviceServiceClient(conn), `search: "10.68.0.5"`); len(rows) != 2 {
+	if rows := admintest.DeviceRows(t, adminv1.NewDeviceServiceClient(conn), `search: "10.68.0.5"`); len(rows) != 2 {
 		t.Errorf("got %q, want two devices", rows)
 	}
 }
 
 func TestDiffConfig_StatesThePriceOfWithoutQuorum(t *testing.T) {
-	api := adminv1.NewConfigServiceClient(serveRemembering(t, sample(t)))
+	api := adminv1.NewConfigServiceClient(admintest.ConnectRemembering(t, admintest.Sample(t)))
 	on := strings.Replace(admintest.Source, "    reservations:", "    without-quorum: {reservations: on}\n    reservations:", 1)
-	diff, err := api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: on})
-	wantWords(t, diff.GetWarnings(), err, "a changed reservation for as long as any node is down")
-	if _, err := api.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
+	diff, err := api.DiffConfig(admintest.Deadline(t), &adminv1.DiffConfigRequest{Source: on})
+	admintest.WantWords(t, diff.GetWarnings(), err, "a changed reservation for as long as any node is down")
+	if _, err := api.ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
 		t.Fatal(err)
 	}
 	relayed := admintest.Source + "  - {prefix: 10.71.0.0/24, relays: [10.71.0.1]}\n"
-	diff, err = api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: relayed})
-	wantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.100 only 10m and the grace period after",
+	diff, err = api.DiffConfig(admintest.Deadline(t), &adminv1.DiffConfigRequest{Source: relayed})
+	admintest.WantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.100 only 10m and the grace period after",
 		"behind the relay agent 10.71.0.1 get no router")
-}
-
-// thirdDown is a cluster whose third node does not respond if down is set.
-type thirdDown struct {
-	*admintest.Cluster
-	down atomic.Bool
-}
-
-func (c *thirdDown) Status() membership.Status {
-	st := c.Cluster.Status()
-	st.Members[2].Alive = !c.down.Load()
-	return st
 }
 
 // A node that lacks the new reservation of a client still gives it its former address.
 func TestReservation_WarnsIfItTakesTheHolderOfAnother(t *testing.T) {
-	c := &thirdDown{Cluster: sample(t)}
-	conn := serve(t, c)
+	c := &admintest.ThirdDown{Cluster: admintest.Sample(t)}
+	conn := admintest.Connect(t, c)
 	configs, api := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
 	const list, usual = "    reservations:", "01:02:67:00:00:00:72"
 	on := strings.Replace(admintest.Source, list, "    without-quorum: {reservations: on}\n"+list, 1)
-	if _, err := configs.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
+	if _, err := configs.ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
 		t.Fatal(err)
 	}
 	add := func(address, id string) []string {
-		return addRecord(t, api, &adminv1.Reservation{Address: address, ClientId: []string{id}})
+		return admintest.AddRecord(t, api, &adminv1.Reservation{Address: address, ClientId: []string{id}})
 	}
-	c.down.Store(true)
-	quiet := addRecord(t, api, &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{usual[3:]}})
+	c.Down.Store(true)
+	quiet := admintest.AddRecord(t, api, &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{usual[3:]}})
 	if quiet = slices.Concat(quiet, add("10.67.0.70", "text:guest"), add("10.68.0.71", usual)); len(quiet) > 0 {
 		t.Errorf("for a card, a new guest, or on another link: got %q, want no warning", quiet)
 	}
@@ -138,35 +105,35 @@ func TestReservation_WarnsIfItTakesTheHolderOfAnother(t *testing.T) {
 		Key: lease.ClientIDKey([]byte("\x00vm")), HType: 1, CHAddr: "\x02\x67\x00\x00\x00\x72",
 	}})
 	for _, table := range []string{"address,hardware\n10.67.0.72,02:67:00:00:00:99\n", "address,client-id\n10.67.0.75,text:vm\n"} {
-		shown, err := api.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: []byte(table), ValidateOnly: true})
-		wantWords(t, shown.GetRemarks(), err, "another device can get 10.67.0.72 only", "waits for n3")
+		shown, err := api.ImportReservations(admintest.Deadline(t), &adminv1.ImportReservationsRequest{Table: []byte(table), ValidateOnly: true})
+		admintest.WantWords(t, shown.GetRemarks(), err, "another device can get 10.67.0.72 only", "waits for n3")
 	}
 	moved := strings.Replace(on, list+"\n", list+"\n      - {client-id: '"+usual+"', address: 10.67.0.74}\n", 1)
-	diff, err := configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: moved})
-	wantWords(t, diff.GetWarnings(), err, "will refuse this configuration", "the reservation of 10.67.0.72")
-	diff, err = configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: strings.Replace(moved, usual, "text:vm", 1)})
-	wantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.72 only", "waits for n3")
-	wantWords(t, add("10.67.0.73", "text:vm"), nil, "matched the reservation of 10.67.0.72", "waits for n3")
+	diff, err := configs.DiffConfig(admintest.Deadline(t), &adminv1.DiffConfigRequest{Source: moved})
+	admintest.WantWords(t, diff.GetWarnings(), err, "will refuse this configuration", "the reservation of 10.67.0.72")
+	diff, err = configs.DiffConfig(admintest.Deadline(t), &adminv1.DiffConfigRequest{Source: strings.Replace(moved, usual, "text:vm", 1)})
+	admintest.WantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.72 only", "waits for n3")
+	admintest.WantWords(t, add("10.67.0.73", "text:vm"), nil, "matched the reservation of 10.67.0.72", "waits for n3")
 }
 
 // The host has the address again, so no wait begins, but a node that lacks the change also serves the guest.
 func TestReservation_WarnsIfANodeMissesASeparation(t *testing.T) {
-	c := &thirdDown{Cluster: sample(t)}
-	conn := serve(t, c)
+	c := &admintest.ThirdDown{Cluster: admintest.Sample(t)}
+	conn := admintest.Connect(t, c)
 	configs, api := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
 	const list, warning = "    reservations:\n", "separates clients that have shared 10.67.0.72, but n3"
 	on := strings.Replace(admintest.Source, list, "    without-quorum: {reservations: on}\n"+list, 1)
-	if _, err := configs.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
+	if _, err := configs.ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
 		t.Fatal(err)
 	}
-	addRecord(t, api, &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{"02:67:00:00:00:72"}})
+	admintest.AddRecord(t, api, &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{"02:67:00:00:00:72"}})
 	for _, id := range []string{"\x00vm", "\xffiaid\x00\x02vm", "\x00host"} {
 		c.Apply(storage.Bind{Addr: netip.MustParseAddr("10.67.0.72"), Mode: storage.Selecting, Client: storage.Client{
 			Key: lease.ClientIDKey([]byte(id)), HType: 1, CHAddr: "\x02\x67\x00\x00\x00\x72",
 		}})
 	}
 	for i, words := range []string{"have shared 10.67.0.72, but a node that is cut off", warning} {
-		c.down.Store(i == 1)
+		c.Down.Store(i == 1)
 		for table, separates := range map[string]bool{
 			"address,client-id\n10.67.0.75,text:vm\n":          true,
 			"address,duid\n10.67.0.75,00:02:76:6d\n":           true,
@@ -175,17 +142,17 @@ func TestReservation_WarnsIfANodeMissesASeparation(t *testing.T) {
 			"address,client-id\n10.68.0.75,text:vm\n":          false,
 			"address,hardware\n10.67.0.75,02:67:00:00:00:72\n": false,
 		} {
-			shown, err := api.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: []byte(table), ValidateOnly: true})
+			shown, err := api.ImportReservations(admintest.Deadline(t), &adminv1.ImportReservationsRequest{Table: []byte(table), ValidateOnly: true})
 			if got := fmt.Sprint(shown.GetRemarks()); err != nil || strings.Contains(got, words) != separates {
 				t.Errorf("%q: got %s, %v; want %q: %v", table, got, err, words, separates)
 			}
 		}
 	}
 	moved := strings.Replace(on, list, list+"      - {client-id: 'text:vm', address: 10.67.0.74}\n", 1)
-	diff, err := configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: moved})
-	wantWords(t, diff.GetWarnings(), err, warning)
-	wantWords(t, addRecord(t, api, &adminv1.Reservation{Address: "10.67.0.73", ClientId: []string{"text:vm"}}), nil, warning)
-	wantWords(t, addRecord(t, api, &adminv1.Reservation{Subnet: "10.67.0.0/16", ClientId: []string{"duid:00:02:76:6d"}, Hostname: "vm"}), nil, warning)
+	diff, err := configs.DiffConfig(admintest.Deadline(t), &adminv1.DiffConfigRequest{Source: moved})
+	admintest.WantWords(t, diff.GetWarnings(), err, warning)
+	admintest.WantWords(t, admintest.AddRecord(t, api, &adminv1.Reservation{Address: "10.67.0.73", ClientId: []string{"text:vm"}}), nil, warning)
+	admintest.WantWords(t, admintest.AddRecord(t, api, &adminv1.Reservation{Subnet: "10.67.0.0/16", ClientId: []string{"duid:00:02:76:6d"}, Hostname: "vm"}), nil, warning)
 }
 
 func TestDiffConfig_WarnsOfEveryKindOfSeparation(t *testing.T) {
@@ -206,10 +173,10 @@ func TestDiffConfig_WarnsOfEveryKindOfSeparation(t *testing.T) {
 		"removed card":   {file("", host, ""), file("", "{address: 10.67.0.72, hardware: 02:67:00:00:00:72}", "")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := &thirdDown{Cluster: sample(t)}
-			conn := serve(t, c)
+			c := &admintest.ThirdDown{Cluster: admintest.Sample(t)}
+			conn := admintest.Connect(t, c)
 			api := adminv1.NewConfigServiceClient(conn)
-			if _, err := api.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: tt.before}); err != nil {
+			if _, err := api.ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{Source: tt.before}); err != nil {
 				t.Fatal(err)
 			}
 			for i, id := range []string{"\x00host", "\x00vm"} {
@@ -217,27 +184,27 @@ func TestDiffConfig_WarnsOfEveryKindOfSeparation(t *testing.T) {
 				client.Key = lease.ClientIDKey([]byte(id))
 				c.Apply(admintest.Bind(client, "10.67.0.0/16", "10.67.0.72"))
 			}
-			c.down.Store(true)
-			diff, err := api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: tt.after})
-			wantWords(t, diff.GetWarnings(), err, "can get 10.67.0.72 only", "clients that have shared 10.67.0.72")
-			update, err := adminv1.NewReservationServiceClient(conn).UpdateReservation(deadline(t), &adminv1.UpdateReservationRequest{
+			c.Down.Store(true)
+			diff, err := api.DiffConfig(admintest.Deadline(t), &adminv1.DiffConfigRequest{Source: tt.after})
+			admintest.WantWords(t, diff.GetWarnings(), err, "can get 10.67.0.72 only", "clients that have shared 10.67.0.72")
+			update, err := adminv1.NewReservationServiceClient(conn).UpdateReservation(admintest.Deadline(t), &adminv1.UpdateReservationRequest{
 				Key: "10.67.0.72", Reservation: &adminv1.Reservation{Hardware: []string{"02:67:00:00:00:72"}},
 				UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"hardware"}}, ValidateOnly: true,
 			})
-			wantWords(t, update.GetWarnings(), err, "clients that have shared 10.67.0.72")
+			admintest.WantWords(t, update.GetWarnings(), err, "clients that have shared 10.67.0.72")
 		})
 	}
 }
 
 func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
 	const card, words = "02:67:00:00:00:77", "it is refused without n3"
-	c := &thirdDown{Cluster: sample(t)}
-	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
-	addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{card}})
+	c := &admintest.ThirdDown{Cluster: admintest.Sample(t)}
+	conn := admintest.ConnectWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
+	admintest.AddRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{card}})
 	for _, down := range []bool{false, true} {
-		c.down.Store(down)
-		found, err := adminv1.NewDeviceServiceClient(conn).FindDevices(deadline(t), &adminv1.FindDevicesRequest{Search: card})
-		wantWords(t, found, err, "update 10.67.1.5 --old-device-gone")
+		c.Down.Store(down)
+		found, err := adminv1.NewDeviceServiceClient(conn).FindDevices(admintest.Deadline(t), &adminv1.FindDevicesRequest{Search: card})
+		admintest.WantWords(t, found, err, "update 10.67.1.5 --old-device-gone")
 		if strings.Contains(found.String(), words) != down {
 			t.Errorf("n3 down: %v: got %v, want %q only while it is down", down, found, words)
 		}
@@ -245,17 +212,17 @@ func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
 }
 
 func TestDevice_NoAdviceForAGuestWithItsOwnAddress(t *testing.T) {
-	c := sample(t)
-	conn := serveRemembering(t, c)
+	c := admintest.Sample(t)
+	conn := admintest.ConnectRemembering(t, c)
 	api := adminv1.NewReservationServiceClient(conn)
-	addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.72", Hardware: []string{"02:67:00:00:00:72"}})
-	addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.73", ClientId: []string{"text:vm"}})
+	admintest.AddRecord(t, api, &adminv1.Reservation{Address: "10.68.0.72", Hardware: []string{"02:67:00:00:00:72"}})
+	admintest.AddRecord(t, api, &adminv1.Reservation{Address: "10.68.0.73", ClientId: []string{"text:vm"}})
 	host, guest := admintest.Client(0x72, ""), admintest.Client(0x72, "")
 	guest.Key = lease.ClientIDKey([]byte("\x00vm"))
 	c.Apply(admintest.Bind(guest, "10.68.0.0/24", "10.68.0.73"))
 	c.Apply(admintest.Bind(host, "10.68.0.0/24", "10.68.0.72"))
 	c.Receive("n1", time.Now(), "10.68.0.1", admintest.Relayed(0x72, "10.68.0.1", "\x35\x03", "\x32\x0a\x44\x00\x48"))
-	found, err := adminv1.NewDeviceServiceClient(conn).FindDevices(deadline(t), &adminv1.FindDevicesRequest{Search: "10.68.0.72"})
+	found, err := adminv1.NewDeviceServiceClient(conn).FindDevices(admintest.Deadline(t), &adminv1.FindDevicesRequest{Search: "10.68.0.72"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -273,6 +240,6 @@ func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {
 			{Prefix: "10.3.0.0/24", ReservationCount: 1, Pools: []*adminv1.Pool{{}}},
 		},
 	})
-	wantWords(t, all, nil, "the reserved devices in 10.1.0.0/24 wait for a quorum",
+	admintest.WantWords(t, all, nil, "the reserved devices in 10.1.0.0/24 wait for a quorum",
 		"serves the reserved devices in 10.2.0.0/24; a new machine")
 }

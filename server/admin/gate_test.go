@@ -31,8 +31,8 @@ func (r *apiRig) wantGate(level uint32, method, request string) {
 	r.t.Helper()
 	before := changeable(r.Cluster)
 	for _, dry := range []string{" validate_only: true", ""} {
-		_, err := r.call(deadline(r.t), method, request+dry)
-		got := wantCode(r.t, err, codes.FailedPrecondition).Message()
+		_, err := r.call(admintest.Deadline(r.t), method, request+dry)
+		got := admintest.WantCode(r.t, err, codes.FailedPrecondition).Message()
 		if !strings.Contains(got, fmt.Sprintf("needs feature level %d,", level)) ||
 			!strings.Contains(got, "dhcpctl cluster upgrade finalize") {
 			r.t.Errorf("%s%s: got %q, want level %d and finalize", method, dry, got, level)
@@ -42,8 +42,8 @@ func (r *apiRig) wantGate(level uint32, method, request string) {
 		r.t.Errorf("got %s, want %s", got, before)
 	}
 	admintest.Raise(r.t, r.Cluster, level)
-	_, err := r.call(deadline(r.t), method, request)
-	wantCode(r.t, err, codes.OK)
+	_, err := r.call(admintest.Deadline(r.t), method, request)
+	admintest.WantCode(r.t, err, codes.OK)
 	if changeable(r.Cluster) == before {
 		r.t.Errorf("at level %d: got no change, want one", level)
 	}
@@ -87,8 +87,8 @@ func TestGate_Reservations(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newAPIRig(t, c.level-1)
 			if c.hasRecord {
-				_, err := r.call(deadline(t), create, plain)
-				wantCode(t, err, codes.OK)
+				_, err := r.call(admintest.Deadline(t), create, plain)
+				admintest.WantCode(t, err, codes.OK)
 			}
 			r.wantGate(c.level, c.method, c.request)
 		})
@@ -98,10 +98,10 @@ func TestGate_Reservations(t *testing.T) {
 // A draft has the form lease: 3h at every level, so a lower level refuses its text.
 func TestGate_SingleLeaseTime(t *testing.T) {
 	r := newAPIRig(t, feature.SingleLease-1)
-	draft, err := adminv1.NewSubnetServiceClient(r.conn).DraftSubnet(deadline(t), &adminv1.DraftSubnetRequest{
+	draft, err := adminv1.NewSubnetServiceClient(r.conn).DraftSubnet(admintest.Deadline(t), &adminv1.DraftSubnetRequest{
 		Prefix: "10.69.0.0/24", LeaseTime: "3h", SingleLeaseTime: true,
 	})
-	wantCode(t, err, codes.OK)
+	admintest.WantCode(t, err, codes.OK)
 	r.wantGate(feature.SingleLease, "ApplyConfig", fmt.Sprintf("source: %q", draft.GetSource()))
 }
 

@@ -80,7 +80,7 @@ const (
 // 10.80.0.0/14.
 func crowded(tb testing.TB, leases, records int) *admintest.Cluster {
 	tb.Helper()
-	c := sample(tb)
+	c := admintest.Sample(tb)
 	var b bytes.Buffer
 	b.WriteString("ddns: {domain: example.org}\nsubnets:\n  - {prefix: 10.128.0.0/12, pools: [10.128.0.1-10.143.255.254]}\n" +
 		"  - {prefix: 10.80.0.0/14, pools: [10.80.0.1-10.83.255.254]}\n")
@@ -159,9 +159,9 @@ func TestLent_InParts(t *testing.T) {
 func lentInParts(t *testing.T) {
 	const atMost = 40_000
 	l := &lockMeter{Cluster: crowded(t, 5000, 20_000), measure: made}
-	conn := serve(t, l)
+	conn := admintest.Connect(t, l)
 	for noted := 0; noted < 2; { // Wait for the usage count at start-up, which must not be measured.
-		resp, err := adminv1.NewSubnetServiceClient(conn).GetSubnetUsage(deadline(t),
+		resp, err := adminv1.NewSubnetServiceClient(conn).GetSubnetUsage(admintest.Deadline(t),
 			&adminv1.GetSubnetUsageRequest{Prefix: "10.107.207.0/24"})
 		if err != nil {
 			t.Fatal(err)
@@ -170,7 +170,7 @@ func lentInParts(t *testing.T) {
 	}
 	for _, c := range lentCalls(conn, 5000) {
 		l.took()
-		if err := c.call(deadline(t)); err != nil {
+		if err := c.call(admintest.Deadline(t)); err != nil {
 			t.Errorf("%s: %v", c.name, err)
 		}
 		if most, who := l.took(); most > atMost {
@@ -182,7 +182,7 @@ func lentInParts(t *testing.T) {
 // BenchmarkLent measures the longest time for which each call blocks the log at a large site.
 func BenchmarkLent(b *testing.B) {
 	l := &lockMeter{Cluster: crowded(b, crowdedLeases, crowdedRecords), measure: worked}
-	conn := serve(b, l)
+	conn := admintest.Connect(b, l)
 	unbounded := []grpc.CallOption{grpc.MaxCallSendMsgSize(64 << 20), grpc.MaxCallRecvMsgSize(64 << 20)}
 	for _, c := range lentCalls(conn, 10_000, unbounded...) {
 		b.Run(c.name, func(b *testing.B) {

@@ -31,7 +31,7 @@ func (a *accountSite) link(maker credential, account string) string {
 }
 
 func (a *accountSite) follow(link string) (*adminv1.LoginResponse, error) {
-	return adminv1.NewAccessServiceClient(a.connect()).Login(deadline(a.t), &adminv1.LoginRequest{Link: link})
+	return adminv1.NewAccessServiceClient(a.connect()).Login(admintest.Deadline(a.t), &adminv1.LoginRequest{Link: link})
 }
 
 // linked returns the login from a link to account that maker creates.
@@ -55,7 +55,7 @@ func (a *accountSite) session(person, account string) credential {
 func (a *accountSite) update(to *adminv1.Account) {
 	a.t.Helper()
 	mask := &fieldmaskpb.FieldMask{Paths: []string{"role", "subnets", "disabled"}}
-	_, err := a.root.UpdateAccount(deadline(a.t), &adminv1.UpdateAccountRequest{Account: to, UpdateMask: mask})
+	_, err := a.root.UpdateAccount(admintest.Deadline(a.t), &adminv1.UpdateAccountRequest{Account: to, UpdateMask: mask})
 	a.must(err)
 }
 
@@ -66,7 +66,7 @@ func (c credential) me() (*adminv1.WhoAmIResponse, error) {
 // A login from a link has the present rights of the link's maker, however the maker has authenticated.
 func TestLoginLink_HasTheRightsOfItsMaker(t *testing.T) {
 	a := newAccountSite(t)
-	robot(t, a.root, "bob", administrator)
+	admintest.AddProgramAccount(t, a.root, "bob", administrator)
 	token := a.token("token", administrator)
 	all := []credential{
 		a.linked(token, ""), a.linked(token, "bob"), a.linked(a.linked(token, "bob"), ""),
@@ -88,7 +88,7 @@ func TestLoginLink_HasTheRightsOfItsMaker(t *testing.T) {
 
 func TestLoginLink_SubnetsOfBothAccounts(t *testing.T) {
 	a := newAccountSite(t)
-	robot(t, a.root, "bob", administrator)
+	admintest.AddProgramAccount(t, a.root, "bob", administrator)
 	login := a.linked(a.token("token", administrator), "bob")
 	a.update(&adminv1.Account{Name: "bob", Role: administrator, Subnets: []string{"10.67.0.0/16", "2001:db8:1::/64"}})
 	a.update(&adminv1.Account{Name: "ada", Role: administrator, Subnets: []string{"10.67.1.0/24", "2001:db8::/32"}})
@@ -104,9 +104,9 @@ func TestLoginLink_SubnetsOfBothAccounts(t *testing.T) {
 // Links and their logins do not return with the account, even if a node of release 1.0.0 has ended it.
 func TestLoginLink_EndsWithItsMaker(t *testing.T) {
 	a := newAccountSite(t)
-	robot(t, a.root, "bob", administrator)
+	admintest.AddProgramAccount(t, a.root, "bob", administrator)
 	enable := func() { a.update(&adminv1.Account{Name: "ada", Role: administrator}) }
-	create := func() { robot(t, a.root, "ada", administrator) }
+	create := func() { admintest.AddProgramAccount(t, a.root, "ada", administrator) }
 	others := []credential{a.session("ada", "bob"), a.session("root via socket", "bob")}
 	others = append(others, a.linked(others[0], ""))
 	for _, c := range []struct {
@@ -114,7 +114,7 @@ func TestLoginLink_EndsWithItsMaker(t *testing.T) {
 		end, restore func()
 	}{
 		{"deleted", func() {
-			_, err := a.root.DeleteAccount(deadline(t), &adminv1.DeleteAccountRequest{Name: "ada"})
+			_, err := a.root.DeleteAccount(admintest.Deadline(t), &adminv1.DeleteAccountRequest{Name: "ada"})
 			a.must(err)
 		}, create},
 		{"deleted by an old node", func() { a.cluster.Apply(storage.DeleteAccount{Name: "ada"}) }, create},
@@ -150,13 +150,13 @@ func TestLoginLink_OfTheFirstCertificate(t *testing.T) {
 	a := newAccountSite(t)
 	pair := a.authority.Named(t, "port67://"+admintest.ClusterID+"/admin/first")
 	login := a.linked(a.certified("first", pair, codes.PermissionDenied), "ada")
-	robot(t, a.root, "first", administrator)
+	admintest.AddProgramAccount(t, a.root, "first", administrator)
 	if me, err := login.me(); me.GetName() != "first as ada" {
 		t.Errorf("got %v, %v, want first as ada", me, err)
 	}
 	a.update(&adminv1.Account{Name: "first", Role: administrator, Disabled: true})
 	_, err := login.me()
-	wantCode(t, err, codes.Unauthenticated)
+	admintest.WantCode(t, err, codes.Unauthenticated)
 }
 
 func TestListAudit_FindsTheLoginsOfAUser(t *testing.T) {
@@ -166,7 +166,7 @@ func TestListAudit_FindsTheLoginsOfAUser(t *testing.T) {
 	_, err := adminv1.NewAccessServiceClient(login.conn).CreateAPIToken(login.ctx(), req)
 	a.must(err)
 	for user, want := range map[string]int{"ada": 1, "ada as console": 1, "console": 1, "ad": 0, "as": 0} {
-		list, err := a.root.ListAudit(deadline(t), &adminv1.ListAuditRequest{Author: user, Search: "token of console"})
+		list, err := a.root.ListAudit(admintest.Deadline(t), &adminv1.ListAuditRequest{Author: user, Search: "token of console"})
 		if len(list.GetRecords()) != want {
 			t.Errorf("user %q: got %v, %v, want %d records", user, list, err, want)
 		}

@@ -21,11 +21,11 @@ func TestOldSite_ShortListsBeginWithThePresent(t *testing.T) {
 	}
 	refused := admintest.Relayed(0x31, "10.99.0.1", "\x35\x01", "\x0ccamera")
 	c.Receive("n3", time.Now().Add(time.Second), "10.99.0.1", refused)
-	conn := serveRemembering(t, c)
+	conn := admintest.ConnectRemembering(t, c)
 	wantFirst := func(search, want string) {
 		t.Helper()
 		var got string
-		for ctx := deadline(t); !strings.HasPrefix(got, want); { // A suggestion omits what a slow machine delays.
+		for ctx := admintest.Deadline(t); !strings.HasPrefix(got, want); { // A suggestion omits what a slow machine delays.
 			resp, err := adminv1.NewSearchServiceClient(conn).Suggest(ctx, &adminv1.SuggestRequest{Search: search})
 			if err != nil {
 				t.Fatalf("%s: got %s, %v; want %s first", search, got, err, want)
@@ -41,13 +41,13 @@ func TestOldSite_ShortListsBeginWithThePresent(t *testing.T) {
 	wantFirst("camera", "02:67:00:00:00:08 02:67:00:00:00:31")
 
 	c.Apply(admintest.Bind(admintest.Client(0x32, "laptop"), "10.67.0.0/16", "10.67.1.50"))
-	_, err = adminv1.NewLeaseServiceClient(conn).DeleteLease(deadline(t), &adminv1.DeleteLeaseRequest{Address: "laptop"})
-	if got := wantCode(t, err, codes.InvalidArgument).Message(); !strings.Contains(got, "one of 10.67.1.5, 10.67.1.50") {
+	_, err = adminv1.NewLeaseServiceClient(conn).DeleteLease(admintest.Deadline(t), &adminv1.DeleteLeaseRequest{Address: "laptop"})
+	if got := admintest.WantCode(t, err, codes.InvalidArgument).Message(); !strings.Contains(got, "one of 10.67.1.5, 10.67.1.50") {
 		t.Errorf("got %s, want the running laptops as the first candidates", got)
 	}
 
 	c.Advance(24 * time.Hour) // No laptop has a lease now, and the most recent one comes first.
-	conn = serve(t, c)
+	conn = admintest.Connect(t, c)
 	wantFirst("laptop", "02:67:00:00:00:05")
 }
 
@@ -73,30 +73,30 @@ func TestReusedName_MeansTheOnlyPresentDevice(t *testing.T) {
 		"one runs under a new name": {func(c *admintest.Cluster) { bind(c, 5, "kiosk", "10.68.0.15") }, "", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, lead := dated(t)
+			c, lead := admintest.SampleWithCalendar(t)
 			bind(c, 0x41, "laptop", "10.68.0.14")
 			yesterday := lead()
 			c.Advance(24 * time.Hour)
 			test.today(c)
-			conn, ctx := serveRemembering(t, c, test.waits...), deadline(t)
+			conn, ctx := admintest.ConnectRemembering(t, c, test.waits...), admintest.Deadline(t)
 			devices, leases := adminv1.NewDeviceServiceClient(conn), adminv1.NewLeaseServiceClient(conn)
 			found, err := devices.FindDevices(ctx, &adminv1.FindDevicesRequest{Search: "laptop"})
 			if len(found.GetDevices()) < 2 || found.GetPresentKey() != test.want {
 				t.Errorf("got %v, %v; want all devices, and the key %q", found, err, test.want)
 			}
 			history := func(name string, at *timestamppb.Timestamp) error {
-				return second(leases.ListLeaseHistory(ctx, &adminv1.ListLeaseHistoryRequest{Client: name, At: at}))
+				return admintest.ErrorOf(leases.ListLeaseHistory(ctx, &adminv1.ListLeaseHistoryRequest{Client: name, At: at}))
 			}
-			wantCode(t, history("lapt", nil), codes.InvalidArgument)
-			wantCode(t, history("laptop", timestamppb.New(yesterday)), codes.InvalidArgument)
+			admintest.WantCode(t, history("lapt", nil), codes.InvalidArgument)
+			admintest.WantCode(t, history("laptop", timestamppb.New(yesterday)), codes.InvalidArgument)
 			since := &adminv1.ListLeaseHistoryRequest{Client: "laptop", Since: timestamppb.New(yesterday)}
-			wantCode(t, second(leases.ListLeaseHistory(ctx, since)), codes.InvalidArgument)
+			admintest.WantCode(t, admintest.ErrorOf(leases.ListLeaseHistory(ctx, since)), codes.InvalidArgument)
 			deletion := &adminv1.DeleteLeaseRequest{Address: "laptop", Force: true}
-			wantCode(t, second(leases.DeleteLease(ctx, deletion)), codes.InvalidArgument)
+			admintest.WantCode(t, admintest.ErrorOf(leases.DeleteLease(ctx, deletion)), codes.InvalidArgument)
 			for i, err := range []error{
 				history("laptop", nil), history("laptop", timestamppb.New(lead())),
-				second(devices.ReserveDevices(ctx, &adminv1.ReserveDevicesRequest{Devices: []string{"laptop"}, ValidateOnly: true})),
-				second(leases.ReleaseLease(ctx, &adminv1.ReleaseLeaseRequest{Address: "laptop"})),
+				admintest.ErrorOf(devices.ReserveDevices(ctx, &adminv1.ReserveDevicesRequest{Devices: []string{"laptop"}, ValidateOnly: true})),
+				admintest.ErrorOf(leases.ReleaseLease(ctx, &adminv1.ReleaseLeaseRequest{Address: "laptop"})),
 			} {
 				if (err == nil) != (test.want != "") {
 					t.Errorf("call %d: got %v, want the device %q", i, err, test.want)

@@ -41,27 +41,21 @@ subnets:
 	return c
 }
 
-// bindNamed lets client n get 10.67.1.n from n2.
-func bindNamed(c *admintest.Cluster, n uint8, name string) {
-	c.Receive("n2", time.Now(), "10.67.0.1", admintest.Relayed(n, "10.67.0.1", "\x35\x03", "\x0c"+name,
-		"\x32\x0a\x43\x01"+string([]byte{n}), "\x36\x0a\x43\x00\x03"))
-}
-
 func TestSubnetName_RestrictionHolds(t *testing.T) {
 	c := namedSite(t)
-	root, conn := adminv1.NewAccessServiceClient(serve(t, c)), overTLS(t, c)
-	staff(t, root, "ada", adminv1.Role_ROLE_EDITOR, "global")
-	ctx := login(t, conn, "ada")
+	root, conn := adminv1.NewAccessServiceClient(admintest.Connect(t, c)), admintest.ConnectTLS(t, c)
+	admintest.AddAccount(t, root, "ada", adminv1.Role_ROLE_EDITOR, "global")
+	ctx := admintest.Login(t, conn, "ada")
 	reserve := func(subnet string) error {
-		return second(adminv1.NewReservationServiceClient(conn).ChangeReservations(ctx,
+		return admintest.ErrorOf(adminv1.NewReservationServiceClient(conn).ChangeReservations(ctx,
 			&adminv1.ChangeReservationsRequest{Changes: []*adminv1.ReservationChange{{
 				Reservation:   &adminv1.Reservation{Subnet: subnet, Hardware: []string{"02:67:00:00:00:31"}},
 				ChooseAddress: true,
 			}}}))
 	}
-	wantCode(t, reserve("büro 2/ost"), codes.PermissionDenied)
-	wantCode(t, reserve("Global"), codes.OK)
-	if s := wantCode(t, reserve("lab"), codes.InvalidArgument); !strings.HasPrefix(s.Message(),
+	admintest.WantCode(t, reserve("büro 2/ost"), codes.PermissionDenied)
+	admintest.WantCode(t, reserve("Global"), codes.OK)
+	if s := admintest.WantCode(t, reserve("lab"), codes.InvalidArgument); !strings.HasPrefix(s.Message(),
 		`changes[0].reservation.subnet: "lab" is the name of 2 subnets`) {
 		t.Errorf("got %q, want the field and the number of subnets", s.Message())
 	}
@@ -70,28 +64,28 @@ func TestSubnetName_RestrictionHolds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantCode(t, second(stream.Recv()), codes.PermissionDenied)
+	admintest.WantCode(t, admintest.ErrorOf(stream.Recv()), codes.PermissionDenied)
 }
 
 // A request that needs no quorum needs none with a name. The IP version chooses between equal names.
 func TestSubnetName_WithoutQuorum(t *testing.T) {
 	c := namedSite(t)
-	leases := adminv1.NewLeaseServiceClient(serve(t, c))
+	leases := adminv1.NewLeaseServiceClient(admintest.Connect(t, c))
 	c.Lose(storage.ErrNoLeader)
 	req := &adminv1.ListLeasesRequest{Subnet: "lab", Family: adminv1.AddressFamily_ADDRESS_FAMILY_IPV6}
-	wantCode(t, second(leases.ListLeases(deadline(t), req)), codes.Unavailable)
+	admintest.WantCode(t, admintest.ErrorOf(leases.ListLeases(admintest.Deadline(t), req)), codes.Unavailable)
 	req.Stale = true
-	wantCode(t, second(leases.ListLeases(deadline(t), req)), codes.OK)
+	admintest.WantCode(t, admintest.ErrorOf(leases.ListLeases(admintest.Deadline(t), req)), codes.OK)
 }
 
 // Streams find a device by its sent name even if the device first appears after the stream began.
 func TestSearch_StreamsFindSentName(t *testing.T) {
 	c := namedSite(t)
-	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
-	events, _ := listen(t, conn, &adminv1.WatchEventsRequest{
+	conn := admintest.ConnectWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
+	events, _ := admintest.WatchEvents(t, conn, &adminv1.WatchEventsRequest{
 		Search: "扫描仪", Subnet: "Büro 2/Ost", Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_LEASE},
 	})
-	watch, err := adminv1.NewLeaseServiceClient(conn).WatchLeases(deadline(t),
+	watch, err := adminv1.NewLeaseServiceClient(conn).WatchLeases(admintest.Deadline(t),
 		&adminv1.WatchLeasesRequest{Search: "扫描仪", Subnet: "Büro 2/Ost"})
 	if err == nil {
 		_, err = watch.Header()
@@ -99,10 +93,10 @@ func TestSearch_StreamsFindSentName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bindNamed(c, 20, "照相机")
+	admintest.BindNamed(c, 20, "照相机")
 	c.Receive("n2", time.Now(), "10.67.0.1", admintest.Relayed(21, "10.67.0.1", "\x35\x01", "\x0c扫描仪"))
-	bindNamed(c, 21, "扫描仪")
-	if got := events.hear().GetLease().GetHardwareAddress(); got != "02:67:00:00:00:15" {
+	admintest.BindNamed(c, 21, "扫描仪")
+	if got := events.Hear().GetLease().GetHardwareAddress(); got != "02:67:00:00:00:15" {
 		t.Errorf("got an event of %s, want 02:67:00:00:00:15", got)
 	}
 	if got, err := watch.Recv(); got.GetLease().GetHardwareAddress() != "02:67:00:00:00:15" {
@@ -112,10 +106,10 @@ func TestSearch_StreamsFindSentName(t *testing.T) {
 
 func TestSuggest(t *testing.T) {
 	c := namedSite(t)
-	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
-	bindNamed(c, 20, "Büro-Lampe")
+	conn := admintest.ConnectWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
+	admintest.BindNamed(c, 20, "Büro-Lampe")
 	for n := range uint8(12) {
-		bindNamed(c, 30+n, fmt.Sprint("pc-", 12-n))
+		admintest.BindNamed(c, 30+n, fmt.Sprint("pc-", 12-n))
 	}
 	c.Receive("n3", time.Now(), "10.99.0.1", admintest.Relayed(50, "10.99.0.1", "\x35\x01", "\x0cBüro-Gast"))
 	vendor := admintest.Client(0, "old")
@@ -132,7 +126,7 @@ func TestSuggest(t *testing.T) {
 		"nothing":   "",
 		" ":         "",
 	} {
-		resp, err := adminv1.NewSearchServiceClient(conn).Suggest(deadline(t), &adminv1.SuggestRequest{Search: words})
+		resp, err := adminv1.NewSearchServiceClient(conn).Suggest(admintest.Deadline(t), &adminv1.SuggestRequest{Search: words})
 		got := ""
 		for _, s := range resp.GetSubnets() {
 			got += s.GetPrefix() + " " + s.GetName() + "; "
@@ -145,7 +139,7 @@ func TestSuggest(t *testing.T) {
 		}
 	}
 	c.Lose(storage.ErrNoLeader)
-	resp, err := adminv1.NewSearchServiceClient(conn).Suggest(deadline(t), &adminv1.SuggestRequest{Search: "pc"})
+	resp, err := adminv1.NewSearchServiceClient(conn).Suggest(admintest.Deadline(t), &adminv1.SuggestRequest{Search: "pc"})
 	if len(resp.GetDevices()) != 8 {
 		t.Errorf("got %d devices and the error %v, want 8", len(resp.GetDevices()), err)
 	}
@@ -154,20 +148,20 @@ func TestSuggest(t *testing.T) {
 // An address finds only its device, also with a prefix length or with leading zeros.
 func TestFindDevices_AddressNotations(t *testing.T) {
 	c := namedSite(t)
-	conn := serveWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
-	bindNamed(c, 2, "two")
-	bindNamed(c, 20, "twenty")
-	_, err := adminv1.NewReservationServiceClient(conn).ChangeReservations(deadline(t),
+	conn := admintest.ConnectWith(t, admintest.Answers{LastMessages: c.LastMessages}.For(c))
+	admintest.BindNamed(c, 2, "two")
+	admintest.BindNamed(c, 20, "twenty")
+	_, err := adminv1.NewReservationServiceClient(conn).ChangeReservations(admintest.Deadline(t),
 		&adminv1.ChangeReservationsRequest{Changes: []*adminv1.ReservationChange{{
 			Reservation: &adminv1.Reservation{Address: "10.71.0.5", Hardware: []string{"02:67:00:00:00:31"}},
 		}}})
-	wantCode(t, err, codes.OK)
+	admintest.WantCode(t, err, codes.OK)
 	for words, want := range map[string]string{
 		"10.67.1.2/16": "02:67:00:00:00:02", "010.067.001.002": "02:67:00:00:00:02",
 		"10.71.0.5/24": "02:67:00:00:00:31", "010.071.000.005": "02:67:00:00:00:31",
 		"0267.0000.0002": "02:67:00:00:00:02", "010.067.001.003": "", "10.67.0.0/16": "", "10.71.0.0/24": "",
 	} {
-		resp, err := adminv1.NewDeviceServiceClient(conn).FindDevices(deadline(t),
+		resp, err := adminv1.NewDeviceServiceClient(conn).FindDevices(admintest.Deadline(t),
 			&adminv1.FindDevicesRequest{Search: words})
 		got := ""
 		for _, d := range resp.GetDevices() {
@@ -212,7 +206,7 @@ func BenchmarkSuggest(b *testing.B) {
 		})
 	}
 	c := &timedCluster{Cluster: crowd}
-	client := adminv1.NewSearchServiceClient(serveWith(b, admintest.Answers{
+	client := adminv1.NewSearchServiceClient(admintest.ConnectWith(b, admintest.Answers{
 		LastMessages: func(_ context.Context, id storage.NodeID, q *lastseen.Query) ([]lastseen.Message, error) {
 			if id != admintest.Self {
 				return nil, nil

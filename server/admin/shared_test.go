@@ -66,7 +66,7 @@ func (s sharedSite) asks(c storage.Client, addr string, mode storage.Mode) {
 func (s sharedSite) reports(answers admintest.Answers) (findings, alarms []string) {
 	s.t.Helper()
 	opt := answers.For(s.Cluster)
-	resp, err := adminv1.NewDoctorServiceClient(serveWith(s.t, opt)).ListFindings(s.t.Context(), &adminv1.ListFindingsRequest{})
+	resp, err := adminv1.NewDoctorServiceClient(admintest.ConnectWith(s.t, opt)).ListFindings(s.t.Context(), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func (s sharedSite) reports(answers admintest.Answers) (findings, alarms []strin
 			findings = append(findings, f.GetText()+" → "+f.GetRemedy())
 		}
 	}
-	for subject := range unlistening(s.t, opt).EventSource().Alarms() {
+	for subject := range admintest.Unstarted(s.t, opt).EventSource().Alarms() {
 		if strings.HasPrefix(subject, "shared") {
 			alarms = append(alarms, subject)
 		}
@@ -129,7 +129,7 @@ func TestShared_V4_085_NamesBothMachines(t *testing.T) {
 					t.Errorf("the finding lacks %q", want)
 				}
 			}
-			api := adminv1.NewDeviceServiceClient(serve(t, s.Cluster))
+			api := adminv1.NewDeviceServiceClient(admintest.Connect(t, s.Cluster))
 			for _, name := range append(names, tt.also, tt.a.Key.String(), tt.b.Key.String()) {
 				resp, err := api.FindDevices(t.Context(), &adminv1.FindDevicesRequest{Search: name})
 				if err != nil || len(resp.GetDevices()) == 0 || len(resp.GetDevices()[0].GetSharedAddresses()) != 1 {

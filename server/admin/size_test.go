@@ -41,8 +41,8 @@ func site(subnets int) string {
 func BenchmarkConfig(b *testing.B) {
 	for _, subnets := range []int{500, 5000} {
 		text := site(subnets)
-		cluster := sample(b)
-		conn := serve(b, cluster)
+		cluster := admintest.Sample(b)
+		conn := admintest.Connect(b, cluster)
 		client := adminv1.NewConfigServiceClient(conn)
 		unbounded := []grpc.CallOption{grpc.MaxCallSendMsgSize(32 << 20), grpc.MaxCallRecvMsgSize(32 << 20)}
 		check := func(b *testing.B, err error) {
@@ -97,7 +97,7 @@ func configure(b testing.TB, c *admintest.Cluster, source string) {
 // the configuration, and searches through all records.
 func BenchmarkListReservations(b *testing.B) {
 	page := func(cluster *admintest.Cluster, name string, req *adminv1.ListReservationsRequest, want int) {
-		client := adminv1.NewReservationServiceClient(serve(b, cluster))
+		client := adminv1.NewReservationServiceClient(admintest.Connect(b, cluster))
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				resp, err := client.ListReservations(b.Context(), req)
@@ -107,11 +107,11 @@ func BenchmarkListReservations(b *testing.B) {
 			}
 		})
 	}
-	configured := sample(b)
+	configured := admintest.Sample(b)
 	configure(b, configured, site(4000))
 	page(configured, "configured", &adminv1.ListReservationsRequest{PageSize: 100}, 100)
 
-	cluster := sample(b)
+	cluster := admintest.Sample(b)
 	configure(b, cluster, "subnets: [{prefix: 10.64.0.0/14, pools: [10.64.0.10-10.67.255.200]}]")
 	for i := range 10 {
 		c := storage.ChangeReservations{Changes: make([]storage.ReservationChange, storage.ReservationChangesMax)}

@@ -33,6 +33,7 @@ type Cluster struct {
 	index     uint64
 	now       lease.Instant
 	stood     time.Duration // total time for which all nodes were down
+	restarted bool          // no entry was applied since then
 	leader    storage.NodeID
 	lost      error // returned by Propose and Barrier while the quorum is lost
 	failures  []error
@@ -96,6 +97,7 @@ func (c *Cluster) Apply(commands ...storage.Command) []storage.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.index++
+	c.restarted = false
 	e := storage.Entry{At: c.now, Commands: commands}
 	results := c.state.Apply(c.index, e)
 	c.entries = append(c.entries, e)
@@ -241,6 +243,7 @@ func (c *Cluster) Stand(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stood += d
+	c.restarted = true
 }
 
 // Lose simulates the loss of the quorum: changes and linearizable reads return err. A nil err restores the
@@ -493,11 +496,11 @@ func (c *Cluster) AddAuthority(context.Context, bool) error { return c.trouble()
 // RetireAuthority succeeds if a change would, and changes nothing.
 func (c *Cluster) RetireAuthority(context.Context, bool) error { return c.trouble() }
 
-// Upper returns the current time, which the fake cluster always knows.
+// Upper returns the current time, which n1 knows except between Stand and the next entry.
 func (c *Cluster) Upper() (lease.Instant, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.now, true
+	return c.now, !c.restarted
 }
 
 // InTouch reports whether the cluster has a quorum.

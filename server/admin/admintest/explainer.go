@@ -21,6 +21,8 @@ type Explainer struct {
 	*server.Server
 	// Why is the reason why n1 does not answer clients.
 	Why string
+	// Prefixes6 are the IPv6 addresses of eth0.
+	Prefixes6 []netip.Prefix
 }
 
 // Explainer returns an Explainer that uses the state of c.
@@ -51,10 +53,10 @@ func (*Explainer) Recall(_ context.Context, leases iter.Seq[lease.Lease], _ int,
 }
 
 // Served implements api.Explainer.
-func (*Explainer) Served() []dhcp.Ingress {
+func (e *Explainer) Served() []dhcp.Ingress {
 	return []dhcp.Ingress{{
 		IfIndex: 3, Interface: "eth0", Local: netip.MustParseAddr("10.67.0.2"), MTU: 1500,
-		Prefixes: []netip.Prefix{netip.MustParsePrefix("10.67.0.2/16")},
+		Prefixes: []netip.Prefix{netip.MustParsePrefix("10.67.0.2/16")}, Prefixes6: e.Prefixes6,
 	}}
 }
 
