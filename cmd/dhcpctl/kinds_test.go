@@ -111,6 +111,10 @@ func refused(o outcome.Outcome, pools int, prefixes bool) cause {
 			u.Link, u.Subnets, u.Addr = "", nil, netip.MustParseAddr("10.71.0.1")
 		}
 		c.answers.UnservedClients = func() []server.UnservedClients { return []server.UnservedClients{u} }
+		if o == outcome.NoIdentifier { // The severity follows from the devices that wait.
+			d := waiting.Device{Cause: waiting.Cause(u.UnservedCause), Hardware: admintest.Client(9, "").CHAddr, Weight: waiting.Proof}
+			c.answers.WaitingDevices = func() []waiting.Device { return []waiting.Device{d} }
+		}
 	}
 }
 
