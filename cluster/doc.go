@@ -27,12 +27,12 @@
 //	raft.go           raftNode: the Raft library and its settings; snapshotter: takes snapshots
 //	timeouts.go       changes to the timeouts of the running library
 //	candidates.go     candidates take turns, so that they do not split the vote
-//	succession.go     connects package absence, which notices that the leader is gone
+//	succession.go     connects package leaderwatch, which notices that the leader is gone
 //	lead.go           leaderLoop: the leader's periodic tasks
 //	dates.go          the leader's comparison of its clock with the calendar
 //	holders.go        the exchanges of buckets that keep or move service addresses
 //	condition.go      what this node knows about the condition of each member
-//	transfer.go       leadership: transfers leadership, and stops a leader that commits nothing
+//	transfer.go       resigner: transfers leadership, and stops a leader that commits nothing
 //	report.go         reporter: health reports to the leader; the replies contain cluster time
 //	peers.go          peers: calls between nodes
 //	found.go join.go  creating a cluster, and joining a cluster

@@ -22,7 +22,6 @@ type broadcastTable interface {
 	Arrived(in dhcp.Ingress, g dhcp.PacketSummary, retransmits bool, at time.Time)
 	Asked(dhcp.Ingress, dhcp.PacketSummary, time.Time)
 	Answered(delivery.Origin, delivery.Kind, time.Time)
-	Stuck(time.Time) (clients uint64, since time.Duration)
 }
 
 // seeks reports whether a message is of a kind that a client without an address sends to all servers. It

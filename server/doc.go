@@ -37,7 +37,7 @@
 //	broadcasts.go   the relay agents and links from which this node receives broadcasts
 //	report.go       reporting of outcomes to the observer and the log
 //	remember.go     recording of each client's last message (package lastseen)
-//	explain.go      dry runs of a message (package explanation has the wording)
+//	explain.go      dry runs of a message (package explain has the wording)
 //	forcerenew.go   DHCPFORCERENEW, which makes clients renew at once
 //	leasequery4.go  leasequery over UDP and TCP
 //	serverarp.go    RARP, which has no lease and therefore fewer steps

@@ -190,7 +190,7 @@ type Server struct {
 	inProgress      *exchange.InProgress
 	classes         *classes
 	noQuorum        noQuorumNode
-	noQuorumClasses *classes // of the configuration in lone
+	noQuorumClasses *classes // of the configuration in noQuorum
 	limits          *exchange.Limits
 	topSenders      exchange.TopSenders
 	probes          *probeCache

@@ -69,12 +69,3 @@ func (s *Server) UnservedClients() (out []UnservedClients) {
 	}
 	return out
 }
-
-// UntakenOffers returns the number of clients that keep asking although this node answers them, and for how
-// long enough of them have done so to prove a fault. It returns zeros otherwise.
-func (s *Server) UntakenOffers() (offers uint64, since time.Duration) {
-	if s.broadcasts == nil {
-		return 0, 0
-	}
-	return s.broadcasts.Stuck(s.clock.Now())
-}

@@ -45,7 +45,7 @@ type Revision struct {
 	At       lease.Instant // cluster time at which it took effect
 }
 
-// checkedConfig is a configuration that may replace the current one, with the promises that it may end.
+// checkedConfig is a configuration that may replace the current one, with the pins that it may end.
 type checkedConfig struct {
 	compiled     *config.Compiled
 	text         []byte

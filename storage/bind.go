@@ -361,7 +361,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	return l
 }
 
-// noteStart begins a new stay in l, unless the client continues its running lease.
+// noteStart begins a new tenure in l, unless the client continues its running lease.
 func (c *linkClient) noteStart(l *lease.Lease, k *candidate, from *Client) {
 	stays := k.own && l.Status == lease.Bound && (k.held || c.s.before(feature.Tenure))
 	if !stays || (l.Client != from.Key && c.replaces(k.subnet, &k.lease)) {
@@ -373,7 +373,7 @@ func (c *linkClient) noteStart(l *lease.Lease, k *candidate, from *Client) {
 	}
 }
 
-// noteKindOfClient marks l if its client is boot firmware, uses BOOTP, or varies its identifier. unpromised
+// noteKindOfClient marks l if its client is boot firmware, uses BOOTP, or varies its identifier. unreserved
 // is true if no node can have repeated the booking of l to a client that boots.
 func (c *linkClient) noteKindOfClient(l *lease.Lease, k *candidate, from *Client, unreserved bool) {
 	isFirmware := from.Firmware && !c.bootp && !l.BOOTP
@@ -431,7 +431,7 @@ func (c *linkClient) setClasses(l *lease.Lease, k *candidate) {
 	}
 }
 
-// setTerms stores in l whether the cluster may still revoke the booking. unpromised is as in
+// setTerms stores in l whether the cluster may still revoke the booking. unreserved is as in
 // noteKindOfClient.
 func (c *linkClient) setTerms(l *lease.Lease, k *candidate, from *Client, unreserved bool) {
 	l.Reserved = c.s.marksReserved(k.entitlement)

@@ -12,10 +12,10 @@ import (
 	"port67/storage/reservation/pinned"
 )
 
-// This file tells previews what a change of the configuration, or of records, would do to promised addresses.
+// This file tells previews what a change of the configuration, or of records, would do to pinned addresses.
 
 // Planned returns the arguments of EffectOf for changes of records: the configuration as if the changes were
-// made, and the addresses whose promises they may concern. It does not validate the changes.
+// made, and the addresses whose pins they may concern. It does not validate the changes.
 func (v View) Planned(changes []ReservationChange) (next *config.Compiled, concerned []netip.Addr) {
 	s := v.s
 	if s.config == nil || !s.config.Config.ServesWithoutQuorum() {
@@ -77,7 +77,7 @@ func (s *State) leasedEarlier(records []reservation.Record, in subnetSet) []neti
 	})
 }
 
-// EffectOf returns what the configuration next, with its records, would do to the promise of address a.
+// EffectOf returns what the configuration next, with its records, would do to the pin of address a.
 func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e pinned.Effect) {
 	s, after := v.s, State{config: next}
 	pinnedBefore := s.pinnedAmong([]netip.Addr{a})
@@ -98,7 +98,7 @@ func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e pinned.Effect) {
 	return e
 }
 
-// losesAnchor reports whether a change takes an anchor from the promise of w. next returns the address that
+// losesAnchor reports whether a change takes an anchor from the pin of w. next returns the address that
 // is reserved for a client after the change.
 func (s *State) losesAnchor(w *pinned.Wait, next func(lease.Machine) netip.Addr) bool {
 	return slices.ContainsFunc(w.Anchors(), func(m lease.Machine) bool {

@@ -42,7 +42,7 @@ func (s *State) pruneEnded() {
 	}
 }
 
-// pinnedAmong returns the promises for some addresses, as the waits that they would become.
+// pinnedAmong returns the pins for some addresses, as the waits that they would become.
 func (s *State) pinnedAmong(addresses []netip.Addr) (out []pinned.Wait) {
 	for _, a := range addresses {
 		if p := s.pinnedAt(a); p.Lease > 0 {
@@ -66,7 +66,7 @@ func (s *State) unpin(before []pinned.Wait) {
 	}
 }
 
-// pinnedAtRisk returns the promises that the configuration next may end. The reservations are many, so only
+// pinnedAtRisk returns the pins that the configuration next may end. The reservations are many, so only
 // those on the changed links count, and all of these only if next changes the rules of a link.
 func (s *State) pinnedAtRisk(next *config.Compiled) []pinned.Wait {
 	if s.config == nil || !s.config.Config.ServesWithoutQuorum() {
@@ -118,7 +118,7 @@ func (set subnetSet) only(addresses []netip.Addr) []netip.Addr {
 }
 
 // recordedIn returns the addresses of the records in these subnets, in the order of the records' numbers. A
-// refusal names the first promise that a change would split.
+// refusal names the first pin that a change would split.
 func (s *State) recordedIn(subnets subnetSet) (out []netip.Addr) {
 	var all []reservation.Cursor
 	for _, p := range subnets {
@@ -131,7 +131,7 @@ func (s *State) recordedIn(subnets subnetSet) (out []netip.Addr) {
 	return out
 }
 
-// touchedBy returns the subnets in which promises can change if these records are stored or deleted, because
+// touchedBy returns the subnets in which pins can change if these records are stored or deleted, because
 // a record applies only on its link.
 func (s *State) touchedBy(records []reservation.Record) subnetSet {
 	var links []*config.Link
@@ -144,7 +144,7 @@ func (s *State) touchedBy(records []reservation.Record) subnetSet {
 	return noQuorumSubnets(links)
 }
 
-// allPinned returns all promises, before a change that has no revision of its own.
+// allPinned returns all pins, before a change that has no revision of its own.
 func (s *State) allPinned() []pinned.Wait {
 	if !s.config.Config.ServesWithoutQuorum() {
 		return nil
@@ -160,7 +160,7 @@ func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {
 	return addresses
 }
 
-// pinnedOf returns the promises that may end if these records are stored or deleted.
+// pinnedOf returns the pins that may end if these records are stored or deleted.
 func (s *State) pinnedOf(records []reservation.Record) []pinned.Wait {
 	if !s.config.Config.ServesWithoutQuorum() {
 		return nil
@@ -236,7 +236,7 @@ func (s *State) endHold(l *lease.Lease) {
 }
 
 // isNodes reports whether a is the address of a member, and no client may get it. A member may lease its
-// address under a promise. The last lease shows that the reservation is for this machine, and not a mistake.
+// address under a pin. The last lease shows that the reservation is for this machine, and not a mistake.
 func (s *State) isNodes(a netip.Addr) bool {
 	if !s.isOwn(a) {
 		return false
@@ -294,7 +294,7 @@ func (v View) PinnedAddresses() map[netip.Addr]pinned.Address {
 	return out
 }
 
-// Waits returns the addresses that wait because a promise has ended.
+// Waits returns the addresses that wait because a pin has ended.
 func (v View) Waits() pinned.Waits { return v.s.ended }
 
 // Reserved returns the lease that the log would grant to c for its reserved address on link, but books

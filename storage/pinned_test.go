@@ -113,7 +113,7 @@ func (r racks) changes() (out []ReservationChange) {
 	return out
 }
 
-// wholeSite returns the promises that c may end, without regard to links, and the refusal of a split card.
+// wholeSite returns the pins that c may end, without regard to links, and the refusal of a split card.
 func (r racks) wholeSite(c Command) (pinnedBefore []pinned.Wait, refusal string) {
 	s := r.s
 	everywhere := noQuorumSubnets(s.config.Links)
@@ -176,7 +176,7 @@ func TestApply_WaitsEqualThoseOfASearchOfTheWholeSite(t *testing.T) {
 			r.s.setEnded(before)
 			r.s.unpin(pinnedBefore)
 			same := func(a, b pinned.Wait) bool {
-				a.Since = b.Since // The promises were read one entry earlier.
+				a.Since = b.Since // The pins were read one entry earlier.
 				return reflect.DeepEqual(a, b)
 			}
 			if want := r.s.ended.All(); !slices.EqualFunc(got.All(), want, same) {

@@ -14,7 +14,7 @@ import (
 // made them separate clients. So it serves only the pinned clients: the identities that have had the booking
 // of the address (design/alone.md#who-is-served).
 
-// pinnedAt returns the promise for address a, or the zero Promise. It leaves out the holder and the
+// pinnedAt returns the pin for address a, or the zero pinned.Address. It leaves out the holder and the
 // identifiers for which another reservation takes precedence.
 func (s *State) pinnedAt(a netip.Addr) pinned.Address {
 	p := s.config.Pinned(a)
@@ -42,7 +42,7 @@ func (s *State) pinnedAt(a netip.Addr) pinned.Address {
 	return p
 }
 
-// PinnedAt returns the promise for address a, even if a booking or a wait keeps nodes from serving it.
+// PinnedAt returns the pin for address a, even if a booking or a wait keeps nodes from serving it.
 func (v View) PinnedAt(a netip.Addr) pinned.Address { return v.s.pinnedAt(a) }
 
 // wasGranted reports whether the client of l has had the address, and not only an offer of it.
@@ -178,7 +178,7 @@ func (s *State) keepHolder(a netip.Addr) (done func()) {
 }
 
 // notePinnedClient completes the earlier identities in l, which is about to be granted to c. The booking of a
-// promised address has no end, so they outlast a release and an expiry.
+// pinned address has no end, so they outlast a release and an expiry.
 func (s *State) notePinnedClient(l *lease.Lease, k *candidate, c *Client) {
 	was := &k.lease
 	if !k.subnet.WithoutQuorum.Reservations || k.pool != nil || s.config.Pinned(k.addr).Lease == 0 {
@@ -200,6 +200,6 @@ func earlierFor(l *lease.Lease, c *Client) lease.Machines {
 	return l.Earlier.With(l.Machine())
 }
 
-// Regrants returns a number that changes when a promised address is granted to another identity than before.
+// Regrants returns a number that changes when a pinned address is granted to another identity than before.
 // It is not replicated, so it can be compared only on one node.
 func (v View) Regrants() uint64 { return v.s.regrants }

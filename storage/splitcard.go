@@ -33,7 +33,7 @@ func (c reservedCard) isSplit(s *State) bool {
 	return c.card != "" && !s.reservesFor(usual, c.addr) && s.reservesFor(bare, c.addr)
 }
 
-// cardsAtRisk returns the promised cards whose usual identifiers r lists for another address.
+// cardsAtRisk returns the pinned cards whose usual identifiers r lists for another address.
 func (s *State) cardsAtRisk(r *reservation.Record) (out []reservedCard) {
 	for _, id := range r.ClientID {
 		card := pinned.CardIn(lease.ClientIDKey(id))
@@ -50,7 +50,7 @@ func (s *State) cardsAtRisk(r *reservation.Record) (out []reservedCard) {
 	return out
 }
 
-// whySplit returns a refusal if r would split a promised card, and otherwise "".
+// whySplit returns a refusal if r would split a pinned card, and otherwise "".
 func (p *reservationPlan) whySplit(r *reservation.Record) string {
 	for _, c := range p.cardsAtRisk(r) {
 		if own, ok := p.reservations.At(c.addr); !ok || own.Number != r.Number && !p.deleted[own.Number] {
@@ -60,7 +60,7 @@ func (p *reservationPlan) whySplit(r *reservation.Record) string {
 	return ""
 }
 
-// whySplitBy returns a refusal if the configuration next would split a card of these promises, and otherwise
+// whySplitBy returns a refusal if the configuration next would split a card of these pins, and otherwise
 // "".
 func (s *State) whySplitBy(next *config.Compiled, pinnedBefore []pinned.Wait) string {
 	after := State{config: next}

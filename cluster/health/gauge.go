@@ -11,12 +11,12 @@ import (
 
 // This file measures a node's commit path: whether the leader answers, whether commands are committed,
 // and how long that takes (design/health.md#the-commit-path). Times are arguments, so that the simulator can
-// use a Gauge, too.
+// use a CommitGauge, too.
 
 // failsAfter is the time without a result after which a node no longer counts on its commit path.
 const failsAfter = leadership.Lasting
 
-// CommitGauge holds the measurements. The zero Gauge is ready to use, also concurrently.
+// CommitGauge holds the measurements. The zero CommitGauge is ready to use, also concurrently.
 type CommitGauge struct {
 	fails atomic.Bool
 

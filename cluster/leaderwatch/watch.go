@@ -1,5 +1,5 @@
 // Package leaderwatch finds out why a leader has stopped calling this node: its process has ended, or its
-// machine accepts no connection. Package leading decides what follows
+// machine accepts no connection. Package leadership decides what follows
 // (design/health.md#a-leader-that-is-gone).
 //
 // This package is a shell.

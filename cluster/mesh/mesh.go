@@ -1,5 +1,6 @@
 // Package mesh exchanges a node's measurements with every other member, whether or not there is a leader. It
-// carries out the verdicts of package leading, and names the causes of partial failures (design/health.md).
+// carries out the verdicts of package leadership, and names the causes of partial failures
+// (design/health.md).
 //
 // This package is a shell.
 package mesh
@@ -285,7 +286,7 @@ func (m *Mesh) Check(from storage.NodeID, theirs *peerv1.Vitals) *peerv1.Vitals 
 	return m.own
 }
 
-// Publish sets the standing that this node shows until its first round.
+// Publish sets the take-over status that this node shows until its first round.
 func (m *Mesh) Publish(s *peerv1.Standing) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -298,8 +299,8 @@ func (m *Mesh) Calls(id storage.NodeID) (yes bool) {
 	return yes
 }
 
-// TakeOverStatus returns the latest standing of a member, and whether this node has just received it. The
-// standing is nil if there has been no contact with the member yet.
+// TakeOverStatus returns the latest take-over status of a member, and whether this node has just received it.
+// The status is nil if there has been no contact with the member yet.
 func (m *Mesh) TakeOverStatus(id storage.NodeID) (s *peerv1.Standing, current bool) {
 	m.with(id, func(p *peer) {
 		s = p.vitals.GetStanding()

@@ -40,7 +40,7 @@ func (t *Taker) Released() storage.NodeID {
 	return ""
 }
 
-// TakeOverStatus returns this node's standing, for the other members.
+// TakeOverStatus returns this node's take-over status, for the other members.
 func (t *Taker) TakeOverStatus() *peerv1.Standing {
 	s := &peerv1.Standing{Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving()}
 	if s.GetClaim() != nil {
@@ -98,7 +98,7 @@ func (t *Taker) Awaits(id storage.NodeID, theirs *peerv1.Standing) bool {
 		!slices.Contains(theirs.GetAccepted(), own.GetId())
 }
 
-// halves describes the standings of this node and of member id for package survival.
+// halves describes the take-over statuses of this node and of member id for package redundancy.
 func (t *Taker) halves(id storage.NodeID, own, theirs *peerv1.Standing) (mine, other redundancy.Half) {
 	half := func(s, rival *peerv1.Standing, absent storage.NodeID) redundancy.Half {
 		c, against := s.GetClaim(), rival.GetClaim().GetId() // A claim stored before 0.6.0 has no ID.
@@ -111,7 +111,7 @@ func (t *Taker) halves(id storage.NodeID, own, theirs *peerv1.Standing) (mine, o
 	return half(own, theirs, id), half(theirs, own, t.o.Self)
 }
 
-// judge returns what this node must do about the standing of a member.
+// judge returns what this node must do about the take-over status of a member.
 func (t *Taker) judge(id storage.NodeID, theirs *peerv1.Standing) redundancy.Meeting {
 	claim := theirs.GetClaim()
 	switch n, _ := t.o.Member(id); {

@@ -20,8 +20,8 @@ type dismissal struct {
 	heard time.Time
 }
 
-// Dismisses reports whether a standing comes from a copy of member id, and so says nothing about that member.
-// This node's own standing then tells the copy to stop. host is the caller's address.
+// Dismisses reports whether a take-over status comes from a copy of member id, and so says nothing about that
+// member. This node's own take-over status then tells the copy to stop. host is the caller's address.
 func (t *Taker) Dismisses(id storage.NodeID, host string, theirs *peerv1.Standing) bool {
 	if t.judge(id, theirs) != redundancy.Dismiss {
 		return false

@@ -18,7 +18,7 @@ type DialFunc func(ctx context.Context, addr string) (net.Conn, error)
 
 type key struct{}
 
-// WithDialer returns a context in which TCP and TLS connect with f.
+// WithDialer returns a context in which DialTCP and DialTLS connect with f.
 func WithDialer(ctx context.Context, f DialFunc) context.Context {
 	return context.WithValue(ctx, key{}, f)
 }
@@ -36,7 +36,7 @@ func DialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	return DialDirect(ctx, addr)
 }
 
-// DialTLS is TCP with a handshake.
+// DialTLS is DialTCP with a handshake.
 func DialTLS(ctx context.Context, addr string, config *tls.Config) (*tls.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

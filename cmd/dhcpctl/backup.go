@@ -25,6 +25,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/atomicfile"
+	"port67/internal/certs"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/backup"
@@ -514,7 +515,7 @@ func signedBy(inv *invocation.Invocation, m *backup.Manifest) error {
 	if inv.Link.CA == "" {
 		return nil
 	}
-	authority, err := invocation.ReadPEM(inv.Link.CA)
+	authority, err := certs.ReadFile(inv.Link.CA)
 	if err != nil {
 		return fmt.Errorf("CA certificate: %w", err)
 	}

@@ -236,11 +236,11 @@ func (l *login) authority() (ca []byte, err error) {
 	seen, at := certs.Fingerprint(root), output.Join(l.saved.Servers)
 	var given []byte
 	if l.inv.Link.CA != "" {
-		if given, err = invocation.ReadPEM(l.inv.Link.CA); err != nil {
+		if given, err = certs.ReadFile(l.inv.Link.CA); err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)
 		}
 	}
-	known, _ := invocation.ReadPEM(l.saved.CA) // The file is missing at the first contact.
+	known, _ := certs.ReadFile(l.saved.CA) // The file is missing at the first contact.
 	if l.fingerprint == "" {
 		for _, trusted := range [][]byte{given, known} {
 			if signs(trusted) {

@@ -110,7 +110,7 @@ func updateMatching(inv *invocation.Invocation, c *cobra.Command, req *adminv1.U
 	return send()
 }
 
-// offQuestion asks for the statement that frees an address without some nodes.
+// offQuestion asks for the declaration that frees an address without some nodes.
 func offQuestion(nodes []string, address, holder string, until *timestamppb.Timestamp) string {
 	return fmt.Sprintf("Node %s may still give %s to %s. Will that device stay %s?", strings.Join(nodes, ", "),
 		address, holder, offUntil(until))

@@ -178,7 +178,7 @@ func TestReservationUpdate_OneRecordAndOneLineOfTheFile(t *testing.T) {
 	r.says(0, "reservation update @23 --hardware @24 --old-device-gone", "(for @24 updated.*){2}")
 }
 
-// The statement is about the former device of a reservation, so the operator may not know of a pool client.
+// The declaration is about the former device of a reservation, so the operator may not know of a pool client.
 func TestOldDevice_SparesAPoolClientUnlessItsAddressIsNamed(t *testing.T) {
 	r := newRack(t, "")
 	r.binds(0x50, "10.72.0.100")
@@ -320,7 +320,7 @@ func TestOldDevice_P5_ATableWithANewCardSparesTheHolderOfANewRow(t *testing.T) {
 	r.says(0, "lease show 10.72.0.100", "@50")
 }
 
-// The operator has changed the card without the statement, and makes it afterwards.
+// The operator has changed the card without the declaration, and makes it afterwards.
 func TestOldDevice_TheNameFreesTheAddressOfTheFormerCard(t *testing.T) {
 	for _, f := range bothFamilies() {
 		r := newRack(t, "")

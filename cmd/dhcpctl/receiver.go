@@ -14,6 +14,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -190,11 +191,19 @@ func readSecretFile(inv *invocation.Invocation, name string) (string, error) {
 		defer f.Close()
 		from = f
 	}
-	text, err := io.ReadAll(io.LimitReader(from, secretFileMax))
-	if err == nil && len(strings.TrimSpace(string(text))) == 0 {
-		err = fmt.Errorf("%s is empty", name)
+	file, err := io.ReadAll(io.LimitReader(from, secretFileMax))
+	if err != nil {
+		return "", err
 	}
-	return strings.TrimSpace(string(text)), err
+	text, err := textfile.Lenient(file)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	text = strings.TrimSpace(text)
+	if text == "" {
+		return "", fmt.Errorf("%s is empty", name)
+	}
+	return text, nil
 }
 
 // parseSecret parses a secret in the format that webhook libraries use.

@@ -22,6 +22,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"golang.org/x/text/encoding/unicode"
 
 	"port67/cluster/logcodec"
 	"port67/cmd/dhcpctl/invocation"
@@ -87,6 +88,7 @@ func TestScripts(t *testing.T) {
 			"exits":   exits,
 			"cat":     concatenate,
 			"replace": replace,
+			"utf16":   saveAsUTF16,
 			"follow":  follow,
 			"own":     own,
 			"busy":    busy,
@@ -358,4 +360,12 @@ func TestFlags_OfWhatChanges(t *testing.T) {
 			t.Errorf("%s: has no --output", c.CommandPath())
 		}
 	})
+}
+
+// saveAsUTF16 saves a file again as PowerShell does: utf16 FILE.
+func saveAsUTF16(ts *testscript.TestScript, _ bool, args []string) {
+	encoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
+	file, err := encoder.String(strings.ReplaceAll(ts.ReadFile(args[0]), "\n", "\r\n"))
+	ts.Check(err)
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(file), 0o600))
 }

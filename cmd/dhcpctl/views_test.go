@@ -170,7 +170,7 @@ func (v *views) agree() {
 func TestViews_AgreeOnEveryKind(t *testing.T) { agreeOnEveryKind(t, admintest.Sample) }
 
 func agreeOnEveryKind(t *testing.T, site func(testing.TB) *admintest.Cluster) {
-	page, err := os.ReadFile("../../docs/alarms.md") // A test of package problems compares it with the table.
+	page, err := os.ReadFile("../../docs/alarms.md") // A test of package alarms compares it with the table.
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -167,7 +168,11 @@ func readZoneKey(inv *invocation.Invocation, c *cobra.Command, name string,
 	if err != nil {
 		return "", nil, err
 	}
-	return parseZoneKey(string(src), name)
+	text, err := textfile.Lenient(src)
+	if err != nil {
+		return "", nil, fmt.Errorf("standard input: %w", err)
+	}
+	return parseZoneKey(text, name)
 }
 
 // Patterns for the parts of a key in BIND's format, key "NAME" { algorithm …; secret "…"; };, and in Knot's

@@ -15,7 +15,7 @@
 //	paths.go unit.go                            the check whether the node, under its systemd unit, can use its paths
 //	dev.go sample.go                            port67d dev, and its configuration for a real link
 //	devconsole.go                               the link to the console that port67d dev prints for a real link
-//	devcluster.go devnode.go                    the cluster of port67d dev; its site, lines and console are below internal
+//	devcluster.go devnode.go                    the cluster of port67d dev; package demo simulates its network
 //	devcontrols.go                              the HTTP calls that stop its nodes, cut its lines and switch on its devices
 //	foreign.go                                  port67d check, for a Kea configuration
 //	expect.go                                   port67d check, for a file of expectations

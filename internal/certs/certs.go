@@ -7,7 +7,10 @@ import (
 	"crypto/sha256"
 	"encoding/pem"
 	"fmt"
+	"os"
 	"strings"
+
+	"port67/internal/textfile"
 )
 
 // NodeServerName is the TLS server name with which dhcpctl and package client of every release ask for the
@@ -31,4 +34,17 @@ func KeyPEM(key []byte) []byte {
 // Fingerprint returns the SHA-256 of a certificate (DER), as OpenSSL prints it.
 func Fingerprint(cert []byte) string {
 	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(cert)), " ", ":")
+}
+
+// ReadFile returns the PEM text of a certificate or key file, even if an editor has saved it as UTF-16.
+func ReadFile(name string) ([]byte, error) {
+	b, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Lenient(b)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return []byte(text), nil
 }

@@ -136,7 +136,7 @@ const (
 	// ReturnProbes keeps the probes when the return of the absent members ends a recovery.
 	ReturnProbes = 8
 	// Tenure books a client of a pool for no longer than it has stayed. A client that returns after its
-	// address has become free begins a new stay.
+	// address has become free begins a new tenure.
 	Tenure = 8
 	// SingleLease adds the form lease: 1h.
 	SingleLease = 8

@@ -1,5 +1,5 @@
 // Package doctor finds problems that keep a cluster from serving clients, and gives a remedy for each. It
-// runs the checks of package findings, and adds checks of the local machine.
+// runs the checks of package checks, and adds checks of the local machine.
 //
 // The facts are collected first: machine.go examines the local machine, and the caller queries the nodes.
 // Each check reads only these facts, and has its own file.

@@ -17,6 +17,7 @@ import (
 
 	"port67/client"
 	"port67/client/contexts"
+	"port67/internal/certs"
 	"port67/internal/textfile"
 )
 
@@ -180,15 +181,11 @@ func read(setting, value string) ([]byte, error) {
 	if value == "" {
 		return nil, fmt.Errorf("%s: missing: set it to a file path", setting)
 	}
-	b, err := os.ReadFile(value)
+	b, err := certs.ReadFile(value)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
-	text, err := textfile.Lenient(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s: %w", setting, value, err)
-	}
-	return []byte(text), nil
+	return b, nil
 }
 
 // Resources implements provider.Provider.

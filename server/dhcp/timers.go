@@ -48,7 +48,7 @@ func Timers(valid lease.Seconds, e *config.Effective, share int64) (lease.Second
 	return first, second
 }
 
-// Timers6 is like Of, for DHCPv6. preferred is the shortest preferred lifetime of a client's leases.
+// Timers6 is like Timers, for DHCPv6. preferred is the shortest preferred lifetime of a client's leases.
 func Timers6(preferred lease.Seconds, e *config.Effective, share int64) (lease.Seconds, lease.Seconds) {
 	six := config.Effective{T1: e.T1, T2: e.T2IPv6, T1After: e.T1After, T2After: e.T2After}
 	return Timers(preferred, &six, share)

@@ -8,8 +8,8 @@ import (
 	"port67/storage/lease"
 )
 
-// withoutQuorum decides about a DISCOVER or a REQUEST from Self.Alone. A reserved device gets its address,
-// and every other message gets no answer, not even a NAK (design/alone.md).
+// withoutQuorum decides about a DISCOVER or a REQUEST from NodeFacts.NoQuorumCopy. A reserved device gets its
+// address, and every other message gets no answer, not even a NAK (design/alone.md).
 func (c *chooser) withoutQuorum(reply MessageType, minSecs lease.Seconds) Decision {
 	client := c.client()
 	l, ok := c.self.NoQuorumCopy.Grant(&client, c.Path.Link, c.query.asked())

@@ -30,7 +30,7 @@ func dropNewExchanges(fd int, dhcp6 bool) error {
 		&unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]})
 }
 
-// acceptNewExchanges undoes Close.
+// acceptNewExchanges undoes dropNewExchanges.
 func acceptNewExchanges(fd int) error {
 	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0)
 }

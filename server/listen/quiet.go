@@ -41,7 +41,7 @@ type quietConn struct {
 	raw           rawConn
 }
 
-// takeFromPoller moves the socket of conn into a Conn. It closes conn, even if it fails.
+// takeFromPoller moves the socket of conn into a quietConn. It closes conn, even if it fails.
 func takeFromPoller(conn *net.UDPConn) (*quietConn, error) {
 	defer conn.Close()
 	raw, err := conn.SyscallConn()
@@ -87,7 +87,8 @@ func (c *quietConn) watch(operation int, events uint32) error {
 	})
 }
 
-// SyscallConn returns the access to the socket. Its method Write is not supported: use Control and AwaitRoom.
+// SyscallConn returns the access to the socket. Its method Write is not supported: use quietControl and
+// awaitRoom.
 func (c *quietConn) SyscallConn() (syscall.RawConn, error) { return &c.raw, nil }
 
 // SetReadDeadline sets the time at which reads fail.
@@ -96,7 +97,7 @@ func (c *quietConn) SetReadDeadline(t time.Time) error { return c.epoll.SetReadD
 // Close closes the socket. A waiting read then fails with net.ErrClosed.
 func (c *quietConn) Close() error { return errors.Join(c.epoll.Close(), c.socket.Close()) }
 
-// rawConn implements syscall.RawConn for a Conn.
+// rawConn implements syscall.RawConn for a quietConn.
 type rawConn struct{ socket, epoll syscall.RawConn }
 
 func (r *rawConn) Control(f func(fd uintptr)) error { return closed(r.socket.Control(f)) }

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// pair returns a Conn on the loopback interface, and a socket that sends to it.
+// pair returns a quietConn on the loopback interface, and a socket that sends to it.
 func pair(t *testing.T) (*quietConn, net.Conn) {
 	t.Helper()
 	plain, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})

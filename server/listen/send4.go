@@ -184,7 +184,7 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to dhc
 	}
 	err := l.sendRouted(ctx, out, way, payload, &dst)
 	if !out.udp && errors.Is(err, unix.EMSGSIZE) {
-		_ = quietControl(out.conn, func(fd int) error { // The error is queued, and would end each AwaitRoom.
+		_ = quietControl(out.conn, func(fd int) error { // The error is queued, and would end each awaitRoom.
 			_, _, err := unix.Recvfrom(fd, nil, unix.MSG_ERRQUEUE)
 			return err
 		})

@@ -18,7 +18,7 @@ const (
 	contextLen = 80
 )
 
-// The kinds of an Object.
+// The kinds of an DiffObject.
 const (
 	Added   = "added"
 	Changed = "changed"
@@ -43,7 +43,7 @@ type DiffObject struct {
 	Fields []DiffField
 }
 
-// DiffField is one value of an Object. An empty text means that the value is not set.
+// DiffField is one value of an DiffObject. An empty text means that the value is not set.
 type DiffField struct {
 	Name, Before, After string
 	// Chosen is true if After is an address that Apply chooses (see Stored.WithChosen).
@@ -53,7 +53,7 @@ type DiffField struct {
 // Full reports whether d lists no further objects.
 func (d *Diff) Full() bool { return d.Omitted > 0 }
 
-// Add lists o with as many fields as fit into LenMax. It only counts an object that does not fit.
+// Add lists o with as many fields as fit into DiffLenMax. It only counts an object that does not fit.
 func (d *Diff) Add(o DiffObject) {
 	if d.Full() {
 		d.Omitted++

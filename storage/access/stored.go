@@ -89,7 +89,7 @@ func (s Stored) WithChosen(address string) (Stored, bool) {
 func (s Stored) Digest() [sha256.Size]byte { return sha256.Sum256([]byte(s.Text)) }
 
 // ChainLink is the part of an audit record that belongs to the chain of diffs. The chain begins with the
-// first record that has values, and includes every later record. Earlier records have the zero Link.
+// first record that has values, and includes every later record. Earlier records have the zero ChainLink.
 type ChainLink struct {
 	Stored
 	Previous, Hash [sha256.Size]byte
@@ -99,7 +99,7 @@ type ChainLink struct {
 func (l *ChainLink) Chained() bool { return l.Hash != [sha256.Size]byte{} }
 
 // Chain sets the hashes of l, which belongs to the record with the hash record. previous is the Hash of the
-// preceding Link.
+// preceding ChainLink.
 func (l *ChainLink) Chain(previous, record [sha256.Size]byte) {
 	if l.Stored == (Stored{}) && previous == [sha256.Size]byte{} {
 		return
@@ -108,8 +108,8 @@ func (l *ChainLink) Chain(previous, record [sha256.Size]byte) {
 	l.Hash = DiffSum(previous, record, l.Digest(), l.Restricted)
 }
 
-// DiffSum returns the Hash of a Link. It needs only the digest of the values, so that people who may not read
-// the values can verify the chain.
+// DiffSum returns the Hash of a ChainLink. It needs only the digest of the values, so that people who may not
+// read the values can verify the chain.
 func DiffSum(previous, record, digest [sha256.Size]byte, restricted bool) [sha256.Size]byte {
 	return sha256.Sum256([]byte(hex.EncodeToString(previous[:]) + "\n" + hex.EncodeToString(record[:]) + "\n" +
 		hex.EncodeToString(digest[:]) + "\n" + strconv.FormatBool(restricted) + "\n"))

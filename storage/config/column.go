@@ -18,7 +18,7 @@ const (
 // Column gives a column of a table its meaning.
 type Column struct {
 	Part    string // names a further reservation of the same row; it is empty for the first
-	Field   string // the heading of the field in our own tables, or Label or Ignore
+	Field   string // the heading of the field in our own tables, or LabelColumn or IgnoredColumn
 	Key     string // of a label; if it is empty, the heading is the key
 	Heading string
 }
@@ -48,7 +48,7 @@ func ParseColumn(words string) (c Column, err error) {
 	return c, nil
 }
 
-// String is the inverse of Parse.
+// String is the inverse of ParseColumn.
 func (c Column) String() string {
 	left := strings.TrimSuffix(strings.TrimPrefix(c.Part+"."+c.Field, ".")+":"+c.Key, ":")
 	return left + "=" + c.Heading

@@ -70,10 +70,10 @@ func (c *Config) ServesWithoutQuorum() bool {
 	return false
 }
 
-// Pinned returns what c promises for address a even without a quorum, or the zero Promise. c may be nil.
-// The pinned clients are those before the first lease.
+// Pinned returns what c pins for address a, to be served even without a quorum, or the zero pinned.Address. c
+// may be nil. The pinned clients are those before the first lease.
 //
-// Only a device has such a promise. The clients of a place or a class change, and so may the cards behind
+// Only a device has such a pin. The clients of a place or a class change, and so may the cards behind
 // several identifiers if identity.match keeps them apart.
 func (c *Compiled) Pinned(a netip.Addr) pinned.Address {
 	if c == nil || !a.Is4() {
@@ -117,8 +117,8 @@ func (l *Link) servesWithoutQuorum() bool {
 	return slices.ContainsFunc(l.Subnets, func(s *CompiledSubnet) bool { return s.WithoutQuorum.Reservations })
 }
 
-// KeepsRules reports whether next can end a promise of c only through its reservations, because the links
-// with promises keep their subnets and their rules for matching clients.
+// KeepsRules reports whether next can end a pin of c only through its reservations, because the links
+// with pins keep their subnets and their rules for matching clients.
 func (c *Compiled) KeepsRules(next *Compiled) bool {
 	same := func(a, b *CompiledSubnet) bool {
 		return a.Prefix == b.Prefix && a.WithoutQuorum == b.WithoutQuorum && a.counts == b.counts
@@ -137,7 +137,7 @@ func (c *Compiled) KeepsRules(next *Compiled) bool {
 }
 
 // NewDevices returns the addresses and identifiers of the reservations that next adds to the subnets of the
-// links with promises.
+// links with pins.
 func (c *Compiled) NewDevices(next *Compiled) (out []reservation.Record) {
 	for _, sub := range c.Subnets() {
 		if n, stays := next.Subnet(sub.Prefix); stays && sub.Link.servesWithoutQuorum() {

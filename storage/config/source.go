@@ -20,7 +20,7 @@ type Source struct {
 	Subnets     []netip.Prefix `json:"subnets,omitempty"`
 	Every       lease.Seconds  `json:"every,omitempty"`        // 0: see Interval
 	MaxRemovals *uint32        `json:"max_removals,omitempty"` // nil: see LossesMax
-	Columns     []string       `json:"columns,omitempty"`      // in the notation of package naming
+	Columns     []string       `json:"columns,omitempty"`      // in the notation of package config
 	StartPaused bool           `json:"start_paused,omitempty"`
 }
 

@@ -13,7 +13,7 @@ import (
 
 // The level is raised while the log is in use, so the next start moves the votes to their own file. That
 // start may be interrupted at any point.
-func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
+func TestStable_AnOlderFormatIsConverted(t *testing.T) {
 	const want = "1 to 5, term 7, voted in 6 for n2"
 	older := filled(t, segmentsFormat, 5)
 	if err := older.Raise(stableFormat); err != nil {
@@ -59,7 +59,7 @@ func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 
 // A follower removes uncommitted entries. If it then crashes, its log is shorter than it was before, which is
 // not damage.
-func TestPromises_WhatIsTakenBackIsNotMissing(t *testing.T) {
+func TestStable_WhatIsTakenBackIsNotMissing(t *testing.T) {
 	f := filled(t, stableFormat, 20)
 	log := openLog(t, f)
 	if err := log.DeleteRange(11, 20); err != nil {
@@ -84,8 +84,8 @@ func TestPromises_WhatIsTakenBackIsNotMissing(t *testing.T) {
 	}
 }
 
-// TestPromises_ALogThatEndsEarlier: a file was truncated, rolled back or removed, and the rest looks intact.
-func TestPromises_ALogThatEndsEarlier(t *testing.T) {
+// TestStable_ALogThatEndsEarlier: a file was truncated, rolled back or removed, and the rest looks intact.
+func TestStable_ALogThatEndsEarlier(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		lose     func(path string, b []byte) error
@@ -124,8 +124,8 @@ func TestPromises_ALogThatEndsEarlier(t *testing.T) {
 	}
 }
 
-// TestPromises_AreKeptInTwoPlaces: a node that forgets a vote may vote again.
-func TestPromises_AreKeptInTwoPlaces(t *testing.T) {
+// TestStable_AreKeptInTwoPlaces: a node that forgets a vote may vote again.
+func TestStable_AreKeptInTwoPlaces(t *testing.T) {
 	const want = "1 to 5, term 7, voted in 6 for n2"
 	whole := filled(t, stableFormat, 5)
 	for _, name := range []string{stableFile, segmentsDir + "/wal-meta.db"} {

@@ -24,7 +24,7 @@ func OctetsSignature(octets string) Signature { return of(octets, 0) }
 // TextSignature returns the signature of a text. It ignores the case of ASCII letters.
 func TextSignature(text string) Signature { return of(text, 'a'-'A') }
 
-// NameSignature is like OfText, but also ignores the domain of a host name.
+// NameSignature is like TextSignature, but also ignores the domain of a host name.
 func NameSignature(name string) Signature {
 	if dot := strings.IndexByte(name, '.'); dot >= 0 {
 		name = name[:dot]
@@ -54,7 +54,7 @@ const setMax = 128
 // Signatures holds the signatures of the values that a search wants.
 type Signatures []Signature
 
-// Add adds a signature. A Set with too many signatures stops growing, and then fits every lease.
+// Add adds a signature. A Signatures with too many signatures stops growing, and then fits every lease.
 func (s *Signatures) Add(c Signature) {
 	switch {
 	case len(*s) > setMax || slices.Contains(*s, c):

@@ -1,5 +1,5 @@
 // Package noquorum determines what a node serves without a quorum: the reservations that its whole log
-// promises, whichever of its last entries are committed (design/alone.md).
+// pins, whichever of its last entries are committed (design/alone.md).
 //
 // This package is pure.
 package noquorum
@@ -21,8 +21,8 @@ type Log = iter.Seq2[uint64, storage.Entry]
 // Used reports whether a subnet in v is served without a quorum.
 func Used(v storage.View) bool { return v.Config() != nil && v.Config().Config.ServesWithoutQuorum() }
 
-// Changes returns a number that rises with each change of the promises or the members in v, or 0 if nothing
-// is promised. The leader then commits a checkpoint at once, which proves to a restarted node that the change
+// Changes returns a number that rises with each change of the pins or the members in v, or 0 if nothing
+// is pinned. The leader then commits a checkpoint at once, which proves to a restarted node that the change
 // is committed.
 func Changes(v storage.View) uint64 {
 	if !Used(v) {
@@ -48,7 +48,7 @@ func Survey(log Log) (committed uint64, used bool) {
 }
 
 // Copy is what a node serves alone. It never changes. It is valid until the node applies another entry,
-// because the node may then confirm the end of a promise.
+// because the node may then confirm the end of a pin.
 type Copy struct {
 	state  *storage.State
 	pinned map[netip.Addr]pinned.Address
@@ -56,7 +56,7 @@ type Copy struct {
 	earlier []*config.Compiled
 }
 
-// Build applies log to s, a private copy of the state of node self. A promise counts only if it holds in
+// Build applies log to s, a private copy of the state of node self. A pin counts only if it holds in
 // every state from the entry committed on: the cluster may have continued from any of them. Build returns nil
 // if no subnet is served without a quorum.
 func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Copy {
@@ -84,7 +84,7 @@ func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Co
 	return c
 }
 
-// changesPinned reports whether c can end a promise. Other commands give its address to no other client.
+// changesPinned reports whether c can end a pin. Other commands give its address to no other client.
 func changesPinned(c storage.Command) bool {
 	switch storage.Bare(c).(type) {
 	case storage.SetConfig, storage.ChangeReservations, storage.SetLevel:
@@ -93,8 +93,8 @@ func changesPinned(c storage.Command) bool {
 	return false
 }
 
-// narrow keeps the promises that also hold in the present state. The cluster awaits only its members, so a
-// node that is none has no promises.
+// narrow keeps the pins that also hold in the present state. The cluster awaits only its members, so a
+// node that is none has no pins.
 func (c *Copy) narrow(self storage.NodeID) {
 	now := c.View().PinnedAddresses()
 	if m, known := c.View().Node(self); !known || m.Removed {
@@ -103,7 +103,7 @@ func (c *Copy) narrow(self storage.NodeID) {
 	if c.pinned == nil {
 		c.pinned = now
 	}
-	for a, p := range c.pinned { //lint:sorted each promise by itself
+	for a, p := range c.pinned { //lint:sorted each pin by itself
 		if both, ok := p.Common(now[a]); ok {
 			c.pinned[a] = both
 		} else {
@@ -112,7 +112,7 @@ func (c *Copy) narrow(self storage.NodeID) {
 	}
 }
 
-// dropWaiting drops the promises whose addresses have begun to wait after the change with that number,
+// dropWaiting drops the pins whose addresses have begun to wait after the change with that number,
 // because their leases have forgotten a pinned client.
 func (c *Copy) dropWaiting(change uint64) {
 	for _, w := range c.View().Waits().All() {
@@ -177,7 +177,7 @@ func grants(p pinned.Address, client *storage.Client) bool {
 	return p.Grants(lease.Machine{Client: client.Key, CHAddr: client.CHAddr}, client.Firmware)
 }
 
-// IsNew reports whether a client could get a promised address from the log, but is not known to have had it.
+// IsNew reports whether a client could get a pinned address from the log, but is not known to have had it.
 // If the address is served to nobody, the last state decides, because the cause may be an unproven change.
 func (c *Copy) IsNew(client *storage.Client, link string) bool {
 	l, ok := c.View().Reserved(client, link, 0)

@@ -36,7 +36,7 @@ type Book struct {
 // Counters holds the counters from which records get their numbers and revisions.
 type Counters struct {
 	Last     uint64 // the highest number assigned
-	Revision uint64 // the number of changes to the records, and to the holders of promised addresses
+	Revision uint64 // the number of changes to the records, and to the holders of pinned addresses
 }
 
 // entry is a record in the encoding of Append, which takes less memory than a Record. It is parsed on each

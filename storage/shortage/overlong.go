@@ -13,7 +13,7 @@ import (
 // This file finds pools whose clients have got more than the default lease time while lease.max is not
 // set, and says which line prevents that. Alarms and dhcpctl doctor show the advice.
 
-// overlongScanMax is the maximum number of leases that Advice reads, which takes about a millisecond.
+// overlongScanMax is the maximum number of leases that LeaseMaxAdvice reads, which takes about a millisecond.
 const overlongScanMax = 4096
 
 // LeaseMaxAdvice returns the advice for the first of the pools that has an overlong lease, or "". The text

@@ -110,7 +110,7 @@ func (b serverRoom) countServers() {
 	b.picture("rack-server")
 }
 
-// freeAfterwards enters a new card without the statement, so that the server gets a pool address.
+// freeAfterwards enters a new card without the declaration, so that the server gets a pool address.
 func (b serverRoom) freeAfterwards() {
 	b.visit("reservations", "db1")
 	b.choose("10.70.0.11", "Change")

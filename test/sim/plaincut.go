@@ -92,7 +92,8 @@ func (p *plainWorld) takePeers(n *node, d time.Duration) {
 	})
 }
 
-// takeMajority crashes all nodes but the lone one. They must stay down for as long as the cut lasts.
+// takeMajority crashes all nodes but the one that is cut off. They must stay down for as long as the cut
+// lasts.
 func (p *plainWorld) takeMajority(d time.Duration) {
 	if p.cutOff != nil {
 		p.cutOff.crashOthersFor(d)

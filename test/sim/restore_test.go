@@ -98,7 +98,7 @@ func TestRestores_EveryKindIsPlayed(t *testing.T) {
 	restores := regexp.MustCompile(`storage\.Restore\(|\.(Foresee\w*|Prepare|NoteUncommitted|RevertBooking)\(|[^r]\.Revive\(`)
 	initCommand := regexp.MustCompile(`(?s)\nfunc initCommand\(.*?\n}\n`)
 	flags := regexp.MustCompile(`Flags\(\)\.\w+\([^"]*"([^"]+)"`)
-	for _, dir := range []string{"cluster", "cmd", "internal/cmd", "server", "storage"} {
+	for _, dir := range []string{"cluster", "cmd", "server", "storage"} {
 		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, _ os.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.Contains(path, "test") {
 				return err

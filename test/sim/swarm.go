@@ -113,7 +113,7 @@ func (o *Options) size(w *world) {
 
 // booking draws the length of bookings and grace periods. The grace period covers the late start of clients
 // that count from the ACK: the round trip, plus the maximum time for which a node may hold a message
-// (safety.md P11). A factor of 0 is unset, so that bookings depend on the stay.
+// (safety.md P11). A factor of 0 is unset, so that bookings depend on the tenure.
 func (c *cluster) booking() config.Booking {
 	late := lease.Seconds((2*c.net.slowest + 14*time.Second) / time.Second)
 	return config.Booking{

@@ -128,7 +128,7 @@ func (o *office) followAdvice(ctx context.Context, d desk) error {
 	return nil
 }
 
-// holdsTrue reports whether the remedy of a block advises the statement, on a condition that its holder meets.
+// holdsTrue reports whether the remedy of a block advises the declaration, on a condition that its holder meets.
 func (o *office) holdsTrue(b *adminv1.BlockedAddress) bool {
 	advises := func(words string) bool { return strings.Contains(b.GetRemedy(), words) }
 	card, err := net.ParseMAC(b.GetHolder())

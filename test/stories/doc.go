@@ -1,4 +1,4 @@
-// Package stories plays stories of faults to real nodes in virtual time, and lets package promise judge what
+// Package stories plays stories of faults to real nodes in virtual time, and lets package oracle judge what
 // the clients see (design/testing.md#real-nodes-in-virtual-time).
 //
 //	whole_test.go    the tests and their flags; each world has its own process

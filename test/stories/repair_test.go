@@ -26,7 +26,7 @@ func (c *client) restarted() *client {
 	return next
 }
 
-// switchOff stops a resident without a release, so that a statement that it is gone is true.
+// switchOff stops a resident without a release, so that a declaration that it is gone is true.
 func (c *client) switchOff() {
 	c.w.tell(func(j *oracle.Judge) {
 		c.off.Store(true)

@@ -53,7 +53,7 @@ type plan struct {
 	delegated   int // the length of the range of delegated prefixes
 	lease       time.Duration
 	own         ownTimes
-	hasFactor   bool // booking.factor is written, so bookings do not depend on the stay
+	hasFactor   bool // booking.factor is written, so bookings do not depend on the tenure
 	residents   [residents]*client
 	reserved    [residents]int // the last octet, or 0
 	// replugged are the devices that have left the port of a resident, and still run.

@@ -75,7 +75,7 @@ import (
 //	isolate n1    cuts this node off from the others, and lets oracle.Cut judge the regulars
 //	visitors      the node without a quorum hears how new clients get addresses from the others
 //	false-sign    new clients only pretend that to the node without a quorum. This step needs tenants
-//	crash-others  crashes all nodes but the lone one
+//	crash-others  crashes all nodes but the one that is cut off
 //
 // machineSteps are the other steps. They apply to each named machine in turn.
 var machineSteps = map[string]func(*machine) error{

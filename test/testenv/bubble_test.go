@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// With synctest.Test instead of Test, these timers crash the race detector in about every second run.
+// With synctest.Test instead of Bubble, these timers crash the race detector in about every second run.
 func TestTest_TimersFireOnOneProcessor(t *testing.T) {
 	before := runtime.GOMAXPROCS(0)
 	Bubble(t, func(t *testing.T) {

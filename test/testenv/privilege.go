@@ -21,7 +21,7 @@ func IsRoot() bool {
 	return err == nil && sets[0].Effective&needed == needed
 }
 
-// NeedRoot skips the test unless Held reports true. make verify refuses to run without the capabilities, so
+// NeedRoot skips the test unless IsRoot reports true. make verify refuses to run without the capabilities, so
 // CI never skips the test.
 func NeedRoot(t testing.TB) {
 	t.Helper()

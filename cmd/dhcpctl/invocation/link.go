@@ -28,6 +28,7 @@ import (
 	"port67/client"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/certs"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -299,26 +300,13 @@ func (l *Link) unreachable(s *status.Status) string {
 	return fmt.Sprintf("no node reachable at %s: %s", l.Socket, s.Message())
 }
 
-// ReadPEM reads a certificate or key file, even if an editor has saved it in another encoding.
-func ReadPEM(name string) ([]byte, error) {
-	b, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	text, err := textfile.Lenient(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return []byte(text), nil
-}
-
 // Certificate reads the client certificate and its key.
 func (l *Link) Certificate() (tls.Certificate, error) {
-	cert, err := ReadPEM(l.Cert)
+	cert, err := certs.ReadFile(l.Cert)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := ReadPEM(l.Key)
+	key, err := certs.ReadFile(l.Key)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -368,7 +356,7 @@ func (l *Link) tlsConfig() (*tls.Config, error) {
 	} else if _, err := os.Stat(l.Token); err != nil { // Do not read the file yet: it may be a pipe.
 		return nil, fmt.Errorf("token: %w", err)
 	}
-	pem, err := ReadPEM(l.CA)
+	pem, err := certs.ReadFile(l.CA)
 	if err != nil {
 		return nil, fmt.Errorf("CA certificate: %w", err)
 	}

@@ -11,7 +11,7 @@ import (
 
 // This file shows the progress of long tasks on a terminal.
 
-// Progress is a terminal line that is overwritten repeatedly, and erased at the end. A nil Line shows
+// Progress is a terminal line that is overwritten repeatedly, and erased at the end. A nil Progress shows
 // nothing.
 type Progress struct {
 	to    io.Writer

@@ -29,7 +29,8 @@ func relayAgents() (all []netip.Addr) {
 }
 
 const (
-	// firstResident is the number of the first resident, for whose hardware address Config has a reservation.
+	// firstResident is the number of the first resident, for whose hardware address SiteConfig has a
+	// reservation.
 	firstResident = 0x1c2b01
 	// residentRenewal is the renewal interval of the first resident. It is far below T1, so that the console
 	// always has traffic to show. Each further resident waits one second longer, which spreads the renewals.
@@ -69,8 +70,8 @@ func residents() []model {
 	}
 }
 
-// unserved returns the devices of PlantFaults. Config gives ten of them no address: their pool is full, their
-// pool is closed, or their relay agent has no subnet.
+// unserved returns the devices of PlantFaults. SiteConfig gives ten of them no address: their pool is full,
+// their pool is closed, or their relay agent has no subnet.
 func unserved() []model {
 	return []model{
 		{lab, 5, "oscilloscope-%d", "udhcp 1.36.1"},

@@ -7,9 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
+
+	"port67/internal/certs"
 )
 
 // siteCertificate is the certificate from the files admin.tls-certificate and admin.tls-key.
@@ -57,11 +58,11 @@ func (c *siteCertificate) read() error {
 	if c.certFile == "" {
 		return nil
 	}
-	cert, err := os.ReadFile(c.certFile)
+	cert, err := certs.ReadFile(c.certFile)
 	if err != nil {
 		return err
 	}
-	key, err := os.ReadFile(c.keyFile)
+	key, err := certs.ReadFile(c.keyFile)
 	text := slices.Concat(cert, key)
 	if err != nil || c.good != nil && bytes.Equal(text, c.text) {
 		return err

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/text/encoding/unicode"
+
 	"port67/cluster/trust"
 )
 
@@ -32,6 +34,7 @@ func TestSiteCertificate_FollowsItsFiles(t *testing.T) {
 	certB, keyB := issue("b.example.org", trust.RoleNode)
 	nameless, namelessKey := issue("", trust.RoleNode)
 	forClients, keyForClients := issue("c.example.org", trust.RoleAdmin)
+	keyInUTF16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(keyB)
 	for i, step := range []struct {
 		file    string
 		content []byte
@@ -42,6 +45,7 @@ func TestSiteCertificate_FollowsItsFiles(t *testing.T) {
 		{s.SiteKey, keyA, "a.example.org", false},
 		{s.SiteCertificate, certB, "a.example.org", true},
 		{s.SiteKey, keyB, "b.example.org", false},
+		{s.SiteKey, keyInUTF16, "b.example.org", false},
 		{s.SiteKey, namelessKey, "b.example.org", true},
 		{s.SiteCertificate, nameless, "b.example.org", true},
 		{s.SiteKey, keyForClients, "b.example.org", true},

@@ -70,7 +70,7 @@ func (t *translator) addNames(list []string) {
 func (t *translator) sendNames6(c *config.Config) {
 	named := func(h *host) bool { return h.name != "" && (len(h.addresses6) > 0 || h.roams()) }
 	if c.HasIPv6() && slices.ContainsFunc(t.hosts, named) {
-		c.AlwaysSend6 = append(c.AlwaysSend6, importer.MarkSentName)
+		c.AlwaysSend6 = append(c.AlwaysSend6, importer.OptionClientFQDN6)
 		slices.Sort(c.AlwaysSend6)
 	}
 }

@@ -206,7 +206,7 @@ func (t *translator) unaskedNames(subnet *node, s *settings) {
 	}
 	mode := inherited(subnet, "ddns-replace-client-name")
 	if mode != nil && (mode.text == "always" || mode.text == "when-not-present") {
-		s.always(id6(importer.MarkSentName))
+		s.always(id6(importer.OptionClientFQDN6))
 	}
 }
 

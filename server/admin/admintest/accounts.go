@@ -43,7 +43,8 @@ func WithToken(t *testing.T, token string) context.Context {
 }
 
 // AddAccount adds an account with the given role and the common test password.
-func AddAccount(t *testing.T, root adminv1.AccessServiceClient, name string, role adminv1.Role, subnets ...string) {
+func AddAccount(t *testing.T, root adminv1.AccessServiceClient, name string, role adminv1.Role,
+	subnets ...string) {
 	t.Helper()
 	_, err := root.CreateAccount(Deadline(t), &adminv1.CreateAccountRequest{
 		Account: &adminv1.Account{Name: name, Role: role, Subnets: subnets}, Password: Password,
@@ -79,7 +80,8 @@ func Login(t *testing.T, conn *grpc.ClientConn, name string) context.Context {
 func ErrorOf[T any](_ T, err error) error { return err }
 
 // ExportedAudit returns the audit records after the given number.
-func ExportedAudit(t *testing.T, c adminv1.AccessServiceClient, after uint64) (records []*adminv1.AuditRecord) {
+func ExportedAudit(t *testing.T, c adminv1.AccessServiceClient, after uint64,
+) (records []*adminv1.AuditRecord) {
 	t.Helper()
 	stream, err := c.ExportAudit(Deadline(t), &adminv1.ExportAuditRequest{After: after})
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 // AlarmRows returns the result of ListAlarms with one line per alarm.
 func AlarmRows(t *testing.T, opt admin.Options) (lines []string, alarms []*adminv1.Alarm) {
 	t.Helper()
-	resp, err := adminv1.NewAlarmServiceClient(ConnectWith(t, opt)).ListAlarms(Deadline(t), &adminv1.ListAlarmsRequest{})
+	resp, err := adminv1.NewAlarmServiceClient(ConnectWith(t, opt)).ListAlarms(Deadline(t),
+		&adminv1.ListAlarmsRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,8 @@ func DeviceRows(t *testing.T, api adminv1.DeviceServiceClient, request string) (
 		}
 		for _, d := range resp.GetDevices() {
 			rows = append(rows, strings.Join(strings.Fields(fmt.Sprint(d.GetName(), " ", d.GetAddresses(), " ",
-				strings.TrimPrefix(d.GetState().String(), "DEVICE_STATE_"), " ", d.GetReason(), " ", d.GetManufacturer())), " "))
+				strings.TrimPrefix(d.GetState().String(), "DEVICE_STATE_"), " ", d.GetReason(), " ",
+				d.GetManufacturer())), " "))
 		}
 		if req.PageToken = resp.GetNextPageToken(); req.GetPageToken() == "" {
 			break
@@ -68,7 +70,8 @@ func DeviceRows(t *testing.T, api adminv1.DeviceServiceClient, request string) (
 
 // FindingWith returns the finding that contains text, or nil.
 func FindingWith(resp *adminv1.ListFindingsResponse, text string) *adminv1.Finding {
-	i := slices.IndexFunc(resp.GetFindings(), func(f *adminv1.Finding) bool { return strings.Contains(f.GetText(), text) })
+	i := slices.IndexFunc(resp.GetFindings(),
+		func(f *adminv1.Finding) bool { return strings.Contains(f.GetText(), text) })
 	if i < 0 {
 		return nil
 	}

@@ -116,7 +116,8 @@ func Violations(s *status.Status) []string {
 	return texts
 }
 
-// ConnectRemembering serves c with its last messages. The clients in waits have asked on a link without a subnet.
+// ConnectRemembering serves c with its last messages. The clients in waits have asked on a link without a
+// subnet.
 func ConnectRemembering(t *testing.T, c *Cluster, waits ...uint8) *grpc.ClientConn {
 	t.Helper()
 	var devices []waiting.Device

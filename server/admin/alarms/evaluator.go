@@ -35,10 +35,6 @@ type Exchanges struct {
 	Answered uint64 // with an offer, an ACK or a NAK
 	// AnswerTime is the total duration of the answered exchanges.
 	AnswerTime time.Duration
-	// Untaken is the number of offers made since a client last accepted an offer, and UntakenFor is their
-	// period. A node leaves them 0, because its Sources know which clients ask again.
-	Untaken    uint64
-	UntakenFor time.Duration
 	// Listener knows the service addresses that the node leaves to other hosts, with their hardware addresses.
 	// It may be nil.
 	Listener interface{ Contested() map[netip.Addr]string }

@@ -21,9 +21,6 @@ import (
 const (
 	// commitWaitMax is the longest time that requests may wait without any commit. Elections take less time.
 	commitWaitMax = 5 * time.Second
-	// Offers count as impaired if no client has accepted at least untakenMin offers over more than untakenTime.
-	untakenMin  = 20
-	untakenTime = 2 * time.Minute
 	// zoneTroubleMin is the time for which updates of a zone must fail before this is reported. A DNS server
 	// that is only restarted gets its names shortly afterwards.
 	zoneTroubleMin = 5 * time.Minute
@@ -49,7 +46,7 @@ const (
 
 const PredecessorRemedy = "stop every node of the old cluster, and move its data folder aside"
 
-// UnappliedText describes a node whose ClusterStatus.Unapplied is not 0.
+// UnappliedText describes a node whose Status.Unapplied is not 0.
 const UnappliedText = "this node has restarted, and cannot apply its log without a quorum"
 
 // Impairment is a problem that affects clients even though every node may report itself as healthy.
@@ -107,12 +104,6 @@ func Impairments(b api.Backend, e Exchanges) []Impairment {
 	if st.Successor != "" {
 		out = append(out, impaired(impairedPredecessor,
 			newCluster.of("", &Alarm{Subject: "successor", Text: st.Successor})))
-	}
-	if e.Untaken >= untakenMin && e.UntakenFor > untakenTime {
-		out = append(out, impaired(ImpairedOffers, offersUntaken.of(self, &Alarm{
-			Subject: "offers", Text: fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one",
-				e.Untaken, e.UntakenFor.Round(time.Second)),
-		})))
 	}
 	var contested map[netip.Addr]string
 	if e.Listener != nil {

@@ -44,14 +44,12 @@ func TestImpairments(t *testing.T) {
 		e      alarms.Exchanges
 		want   string // the only expected subject; empty: none
 	}{
-		{"all is well", func(*membership.Status) {}, alarms.Exchanges{Untaken: 3, UntakenFor: time.Hour}, ""},
+		{"all is well", func(*membership.Status) {}, alarms.Exchanges{}, ""},
 		{"an election", func(s *membership.Status) { s.CommitWait = 2 * time.Second }, alarms.Exchanges{}, ""},
 		{"nothing is committed", func(s *membership.Status) { s.CommitWait = 9 * time.Second }, alarms.Exchanges{}, "commits"},
 		{"there is no quorum, which is said elsewhere", func(s *membership.Status) {
 			s.CommitWait, s.LossesBearable = time.Hour, -1
 		}, alarms.Exchanges{}, ""},
-		{"offers to many at once", func(*membership.Status) {}, alarms.Exchanges{Untaken: 90, UntakenFor: time.Second}, ""},
-		{"offers that nobody takes", func(*membership.Status) {}, alarms.Exchanges{Untaken: 90, UntakenFor: time.Hour}, "offers"},
 		{"the only node of a link is gone", func(s *membership.Status) {
 			s.Members = append(s.Members, on("10.1.0.2", false))
 		}, alarms.Exchanges{}, "subnet 10.1.0.0/24"},

@@ -75,7 +75,7 @@ func UnservedClientsIn(reports map[storage.NodeID]*NodeReport) (out []*adminv1.U
 	return out
 }
 
-// addAlarms adds the alarms that only this node can raise, and the ages of the alarms in standing.
+// addAlarms adds the alarms that only this node can raise, and the ages of the alarms that are active.
 func (r *NodeReport) addAlarms(own raised, standing *Evaluation) {
 	r.Alarms = map[string]string{}
 	for subject, a := range own {

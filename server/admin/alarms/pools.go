@@ -59,7 +59,7 @@ func isFullByDesign(s *shortage.Shortage) bool {
 }
 
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open
-// to them. standing holds the earlier alarms.
+// to them. active holds the earlier alarms.
 func (fi *Evaluator) addLowPools(alarms, standing raised) {
 	fi.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
 		for _, sub := range link.Subnets {

@@ -26,9 +26,6 @@ func TestUnserved_OffersThatDoNotArrive(t *testing.T) {
 	s.Send(18, "10.73.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 73, 0, 10, 54, 4, 10, 67, 0, 2)
 	s.Ago -= 10 * time.Second
 	s.WantLost("relay agent 10.67.0.1 for 10.67.0.0/16")
-	if clients, since := s.Server.UntakenOffers(); clients != 10 || since < 30*time.Second {
-		t.Errorf("%d clients have been stuck for %v, want 10 for more than 30 s", clients, since)
-	}
 }
 
 // elsewhere is a REQUEST that accepts 192.168.1.50 from the server 192.168.1.1.

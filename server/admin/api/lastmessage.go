@@ -46,7 +46,7 @@ type nodeMessages struct {
 	Own  bool   // the node is this node
 }
 
-// AskLastMessages is like AskEachNode, but returns one list.
+// AskLastMessages is like AskLastMessagesOfEach, but returns one list.
 func AskLastMessages(ctx context.Context, b Backend, q *lastseen.Query,
 ) (found []*LastMessage, missing []string) {
 	nodes, missing := AskLastMessagesOfEach(ctx, b, q)

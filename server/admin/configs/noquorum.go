@@ -35,7 +35,7 @@ func (s *Service) noQuorumWarnings(p *planned) (out []string) {
 	return append(out, s.pinnedWarnings(p)...)
 }
 
-// pinnedWarnings names the addresses whose promises p ends, or whose clients it separates.
+// pinnedWarnings names the addresses whose pins p ends, or whose clients it separates.
 func (s *Service) pinnedWarnings(p *planned) []string {
 	var addresses []netip.Addr
 	s.Cluster.Read(func(v storage.View) { addresses = v.ReservedAddresses() })

@@ -62,7 +62,7 @@ func (s *Service) checkDeclaration(ctx context.Context, req stating, blocks []bl
 }
 
 // carryOut deletes the leases after the change, unless the request is a dry run. It returns nil if the
-// request makes no statement.
+// request makes no declaration.
 func (st *deletions) carryOut(ctx context.Context) (freed *adminv1.FreedAddresses, err error) {
 	if st.req.GetOldDeviceGone() {
 		freed = &adminv1.FreedAddresses{}
@@ -168,7 +168,7 @@ func namesAddress(ctx context.Context, req *adminv1.UpdateReservationRequest) bo
 	return err == nil
 }
 
-// formOf returns the form of the statement in req.
+// formOf returns the form of the declaration in req.
 func formOf(req *adminv1.UpdateReservationRequest, byAddress bool) olddevice.Form {
 	paths := req.GetUpdateMask().GetPaths()
 	identifiers := []string{"hardware", "client_id", "circuit_id", "remote_id", "relay_id", "class"}
@@ -181,7 +181,7 @@ func formOf(req *adminv1.UpdateReservationRequest, byAddress bool) olddevice.For
 	return olddevice.ByReservation
 }
 
-// claim is a statement about one reservation, and the block of its address.
+// claim is a declaration about one reservation, and the block of its address.
 type claim struct {
 	olddevice.Declaration
 	block blocked.Block
@@ -218,14 +218,14 @@ func (s *Service) claimBetween(ctx context.Context, stored, planned *adminv1.Res
 	return c, nil
 }
 
-// frees reports whether the statement of c covers its block.
+// frees reports whether the declaration of c covers its block.
 func (s *Service) frees(c *claim) (covered bool) {
 	s.Cluster.Read(func(v storage.View) { covered = c.block.CoveredBy(v, c.Declaration) })
 	return covered
 }
 
-// statedBlocks returns the blocks of the steps that the statement of req covers. spared is the block in the
-// other IP version if the statement does not cover it.
+// statedBlocks returns the blocks of the steps that the declaration of req covers. spared is the block in the
+// other IP version if the declaration does not cover it.
 func (s *Service) statedBlocks(ctx context.Context, req *adminv1.UpdateReservationRequest,
 	steps []*adminv1.UpdateReservationRequest, byAddress bool,
 ) (blocks []blocked.Block, spared blocked.Block, err error) {

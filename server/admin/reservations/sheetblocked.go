@@ -48,7 +48,7 @@ func (s *Service) blockLines(blocks []blocked.Block, named bool) (lines []string
 // applies reports whether the reservation of a row is in force after the import.
 func (r *sheetRow) applies() bool { return !r.waits && r.result != refused && !r.removes() }
 
-// declarationOf returns the statement about the old device of a row.
+// declarationOf returns the declaration about the old device of a row.
 func (p *sheetPlan) declarationOf(r *sheetRow) olddevice.Declaration {
 	return olddevice.Declaration{
 		Form: olddevice.ByRow,
@@ -65,7 +65,7 @@ func (p *sheetPlan) replacesDevices() bool {
 }
 
 // blocks returns what keeps the devices of the rows from their addresses after the import. stated are the
-// blocks that the statement covers, if gone is set.
+// blocks that the declaration covers, if gone is set.
 func (p *sheetPlan) blocks(gone bool) (stated, others []blocked.Block) {
 	var finder blocked.Finder
 	var own config.Reservation

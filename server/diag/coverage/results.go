@@ -113,16 +113,6 @@ func (t *Table) tell(e *entry) {
 	}
 }
 
-// Stuck returns the number of clients that keep asking although this node answers them, and for how long.
-func (t *Table) Stuck(now time.Time) (clients uint64, since time.Duration) {
-	for _, e := range t.list(now.Add(-recently), now) {
-		if s := e.Results.Stuck; s.Since > e.Results.Finished {
-			clients, since = clients+uint64(s.Clients), max(since, now.Sub(time.UnixMilli(s.Since)))
-		}
-	}
-	return clients, since
-}
-
 // measured returns the fault that this machine has shown with the messages of e, or "".
 func (e *entry) measured(now time.Time) string {
 	port, source := "67", "on "+e.Interface

@@ -1,5 +1,5 @@
 // Package delivery records whether clients get addresses from this node's answers (design/results.md). A
-// Record sums up the clients behind one relay agent or on one link. Package hearing keeps the records, and
+// Record sums up the clients behind one relay agent or on one link. Package coverage keeps the records, and
 // compares those of all nodes.
 //
 //	evidence.go  the input of a record

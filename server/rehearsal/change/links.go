@@ -12,7 +12,7 @@ import (
 
 // Links finds the links whose clients a change cannot affect. A link is edited if its own part of the
 // configuration differs. Links are joined if one message can lead to either of them, and an edit touches all
-// joined links. Compare finds what the configurations show, and the caller adds what the clients show.
+// joined links. CompareLinks finds what the configurations show, and the caller adds what the clients show.
 //
 // Links are identified by their names, which both configurations share.
 type Links struct {

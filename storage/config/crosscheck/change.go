@@ -8,7 +8,7 @@ import (
 )
 
 // ChangedLinks returns the links of c on which the configuration other may match clients with reservations
-// differently, or promise something else without a quorum. The records are the same for both. other may be
+// differently, or pin something else without a quorum. The records are the same for both. other may be
 // nil. A link on which only settings for clients differ is omitted.
 func ChangedLinks(c, other *config.Compiled) (out []*config.Link) {
 	if other == nil || !sameGlobals(c.Config, other.Config) {

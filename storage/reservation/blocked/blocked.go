@@ -41,14 +41,14 @@ type Block struct {
 	// ByHand is true if Of alone may not find the block, so that old_device_gone is no remedy.
 	ByHand bool
 	// Unproven is true if the holder may be the reserved device, and no other device has asked. An imported
-	// lease, for example, often lacks the port or the card. Unproven does not affect what a statement frees.
+	// lease, for example, often lacks the port or the card. Unproven does not affect what a declaration frees.
 	Unproven bool
 }
 
 // Deletable reports whether a forced deletion of the lease is the remedy.
 func (k *Block) Deletable() bool { return k.Cause == Booked || k.Cause == BeingFreed }
 
-// CoveredBy reports whether a statement frees the address.
+// CoveredBy reports whether a declaration frees the address.
 func (k *Block) CoveredBy(v storage.View, s olddevice.Declaration) bool {
 	return k.Deletable() && s.Covers(v, &k.Lease)
 }

@@ -1,7 +1,7 @@
-// Package olddevice decides which leases the statement "the old device is gone" covers, whether a command, a
-// table, the console or identity.old-device-gone makes it. A true statement must never free the lease of a
-// running device, so a statement covers no lease if it may be about another device
-// (design/cluster.md#statements).
+// Package olddevice decides which leases the declaration "the old device is gone" covers, whether a command,
+// a table, the console or identity.old-device-gone makes it. A true declaration must never free the lease of
+// a running device, so a declaration covers no lease if it may be about another device
+// (design/cluster.md#declarations).
 //
 // This package is pure.
 package olddevice
@@ -22,10 +22,10 @@ type State interface {
 	Held(lease.Key) []lease.Lease
 }
 
-// Form is the way in which a statement is made.
+// Form is the way in which a declaration is made.
 type Form uint8
 
-// The forms of a statement.
+// The forms of a declaration.
 const (
 	// ByAddress is a request that names an address, and changes nothing.
 	ByAddress Form = iota + 1
@@ -35,7 +35,7 @@ const (
 	ByIdentifier
 	// ByRow is a row of a table.
 	ByRow
-	// ByOtherVersion continues a statement in the device's other IP version.
+	// ByOtherVersion continues a declaration in the device's other IP version.
 	ByOtherVersion
 	// BySetting is identity.old-device-gone.
 	BySetting
@@ -49,13 +49,13 @@ type Declaration struct {
 	Was, Now *config.Reservation
 	// AmongReplacements is set for ByRow if some row of the table replaces a device.
 	AmongReplacements bool
-	// First is the statement that ByOtherVersion continues. Blocker is the lease that blocks the address of
+	// First is the declaration that ByOtherVersion continues. Blocker is the lease that blocks the address of
 	// First, or nil.
 	First   *Declaration
 	Blocker *lease.Lease
 }
 
-// Covers reports whether the statement is about the holder of l, the lease that blocks the address of Now.
+// Covers reports whether the declaration is about the holder of l, the lease that blocks the address of Now.
 func (s Declaration) Covers(v State, l *lease.Lease) bool {
 	switch s.Form {
 	case ByAddress:

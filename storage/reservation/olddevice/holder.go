@@ -59,7 +59,7 @@ func hasMoved(v State, l *lease.Lease) bool {
 }
 
 // mayRunOnIPv4 reports whether l is an IPv6 lease whose card has a running IPv4 lease that it need not leave.
-// A statement about such a device may only mean that it has taken its new IPv4 address.
+// A declaration about such a device may only mean that it has taken its new IPv4 address.
 func mayRunOnIPv4(v State, l *lease.Lease) bool {
 	const ethernet = 1
 	card := cardOf(v.Config(), l)

@@ -101,7 +101,7 @@ func (p Address) Grants(m lease.Machine, firmware bool) bool {
 	})
 }
 
-// Common returns what both p and a later state's promise allow, and false if that is nothing.
+// Common returns what both p and a later state's pin allow, and false if that is nothing.
 func (p Address) Common(later Address) (Address, bool) {
 	later.Clients = slices.DeleteFunc(slices.Clone(later.Clients), func(m lease.Machine) bool {
 		return !p.Grants(m, false)

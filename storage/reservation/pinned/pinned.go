@@ -16,13 +16,13 @@ import (
 type Address struct {
 	// Device has the identities of the reservation, sorted. All of them are one client.
 	Device []string
-	// Lease is the longest lease time that a node grants alone. It is 0 if there is no promise.
+	// Lease is the longest lease time that a node grants alone. It is 0 if there is no pin.
 	Lease lease.Seconds
 	// Clients are the identities that a node serves, the latest first. A Wait keeps only the latest.
 	Clients []lease.Machine
 }
 
-// Covers reports whether p promises at least as much as old, so that old need not end.
+// Covers reports whether p allows at least as much as old, so that old need not end.
 func (p Address) Covers(old Address) bool {
 	return p.Lease >= old.Lease && within(old.Device, p.Device) &&
 		(len(old.Clients) == 0 || p.Holder() == old.Holder())
@@ -32,11 +32,11 @@ func within(part, all []string) bool {
 	return !slices.ContainsFunc(part, func(id string) bool { return !slices.Contains(all, id) })
 }
 
-// Wait keeps an address for the device of a promise that has ended, because a node may not know that yet.
+// Wait keeps an address for the device of a pin that has ended, because a node may not know that yet.
 type Wait struct {
 	Addr netip.Addr
 	Address
-	// Change numbers the change that has ended the promise, and Since is its time.
+	// Change numbers the change that has ended the pin, and Since is its time.
 	Change uint64
 	Since  lease.Instant
 	// Until is the time from which other clients can get the address. It is Never until every member has
@@ -127,13 +127,13 @@ func (t Waits) Bar(a netip.Addr, device []string) bool {
 // Bars is Waits.Bar for one wait.
 func (w *Wait) Bars(device []string) bool { return !within(w.Device, device) }
 
-// Begin reports whether address a begins to wait if its promise changes from was to now. A promise that
-// still waits for its address begins no wait: that wait is as old as the promise, so no node has served it.
+// Begin reports whether address a begins to wait if its pin changes from was to now. A pin that
+// still waits for its address begins no wait: that wait is as old as the pin, so no node has served it.
 func (t Waits) Begin(a netip.Addr, was, now Address) bool {
 	return was.Lease > 0 && !now.Covers(was) && !t.Bar(a, was.Device)
 }
 
-// Effect is what a planned change does to the promise of an address.
+// Effect is what a planned change does to the pin of an address.
 type Effect struct {
 	// Wait is the short lease for which the address would wait, or 0.
 	Wait lease.Seconds
