@@ -372,8 +372,9 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
 	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Evaluator: s.finder})
-	adminv1.RegisterNameServiceServer(g,
-		&dnsnames.Service{Backend: b, Check: o.Host.CheckZone, CheckKey: o.Host.CheckKey})
+	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{
+		Backend: b, Check: o.Host.CheckZone, CheckKey: o.Host.CheckKey,
+	})
 	adminv1.RegisterBackupServiceServer(g, &backups.Service{
 		Backend: b, Snapshots: o.Cluster, Memory: s.memory, Budget: &s.budget,
 	})

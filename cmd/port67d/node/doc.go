@@ -9,6 +9,7 @@
 //	selfreport.go            the readiness and the statistics of this node
 //	wires.go                 the notices between the servers of the nodes
 //	adapters.go asked.go     adapters between packages cluster and server, and the packages that use them
+//	admin.go                 what the admin API asks the server and the machine
 //	listener.go witness.go   the connection to the clients, and service addresses; the listener of a witness
 //	addresses.go             the warning about listen addresses that the machine lacks
 //	sources.go               which relay agents and links the nodes receive

@@ -18,6 +18,7 @@ import (
 	"port67/server/admin"
 )
 
+// Password is the password of the accounts of AddAccount.
 const Password = "correct horse"
 
 // ConnectTLS serves c on a TLS port and returns a connection without a client certificate.
@@ -44,7 +45,8 @@ func WithToken(t *testing.T, token string) context.Context {
 
 // AddAccount adds an account with the given role and the common test password.
 func AddAccount(t *testing.T, root adminv1.AccessServiceClient, name string, role adminv1.Role,
-	subnets ...string) {
+	subnets ...string,
+) {
 	t.Helper()
 	_, err := root.CreateAccount(Deadline(t), &adminv1.CreateAccountRequest{
 		Account: &adminv1.Account{Name: name, Role: role, Subnets: subnets}, Password: Password,
@@ -76,8 +78,6 @@ func Login(t *testing.T, conn *grpc.ClientConn, name string) context.Context {
 	}
 	return WithToken(t, resp.GetToken())
 }
-
-func ErrorOf[T any](_ T, err error) error { return err }
 
 // ExportedAudit returns the audit records after the given number.
 func ExportedAudit(t *testing.T, c adminv1.AccessServiceClient, after uint64,

@@ -9,15 +9,14 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server"
 	"port67/server/admin"
 )
 
 // AlarmRows returns the result of ListAlarms with one line per alarm.
 func AlarmRows(t *testing.T, opt admin.Options) (lines []string, alarms []*adminv1.Alarm) {
 	t.Helper()
-	resp, err := adminv1.NewAlarmServiceClient(ConnectWith(t, opt)).ListAlarms(Deadline(t),
-		&adminv1.ListAlarmsRequest{})
+	client := adminv1.NewAlarmServiceClient(ConnectWith(t, opt))
+	resp, err := client.ListAlarms(Deadline(t), &adminv1.ListAlarmsRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,17 +30,6 @@ func AlarmRows(t *testing.T, opt admin.Options) (lines []string, alarms []*admin
 		}
 	}
 	return lines, resp.GetAlarms()
-}
-
-// UnservedNow returns the present unserved clients. The result stays the same while the test goes on.
-func (s *RelaySite) UnservedNow() func() []server.UnservedClients {
-	list := s.Server.UnservedClients()
-	return func() []server.UnservedClients { return list }
-}
-
-// FillCameras leases the only address of the subnet cameras.
-func (s *RelaySite) FillCameras() {
-	s.Apply(Bind(Client(99, ""), "10.70.0.0/24", "10.70.0.10"))
 }
 
 // DeviceRows returns all pages of a list, with one line for each device.
@@ -58,8 +46,8 @@ func DeviceRows(t *testing.T, api adminv1.DeviceServiceClient, request string) (
 		}
 		for _, d := range resp.GetDevices() {
 			rows = append(rows, strings.Join(strings.Fields(fmt.Sprint(d.GetName(), " ", d.GetAddresses(), " ",
-				strings.TrimPrefix(d.GetState().String(), "DEVICE_STATE_"), " ", d.GetReason(), " ",
-				d.GetManufacturer())), " "))
+				strings.TrimPrefix(d.GetState().String(), "DEVICE_STATE_"), " ",
+				d.GetReason(), " ", d.GetManufacturer())), " "))
 		}
 		if req.PageToken = resp.GetNextPageToken(); req.GetPageToken() == "" {
 			break
@@ -70,8 +58,9 @@ func DeviceRows(t *testing.T, api adminv1.DeviceServiceClient, request string) (
 
 // FindingWith returns the finding that contains text, or nil.
 func FindingWith(resp *adminv1.ListFindingsResponse, text string) *adminv1.Finding {
-	i := slices.IndexFunc(resp.GetFindings(),
-		func(f *adminv1.Finding) bool { return strings.Contains(f.GetText(), text) })
+	i := slices.IndexFunc(resp.GetFindings(), func(f *adminv1.Finding) bool {
+		return strings.Contains(f.GetText(), text)
+	})
 	if i < 0 {
 		return nil
 	}

@@ -28,6 +28,7 @@ func ExplainClient(t *testing.T, c *Cluster, e *Explainer) adminv1.ExplainServic
 	return adminv1.NewExplainServiceClient(ConnectWith(t, Answers{Explainer: e}.For(c)))
 }
 
+// WantWords checks that a call has succeeded, and that its result contains the words.
 func WantWords(t *testing.T, got any, err error, words ...string) {
 	t.Helper()
 	for _, w := range words {
@@ -43,7 +44,7 @@ func Connect(t testing.TB, c admin.Cluster) *grpc.ClientConn {
 	return ConnectWith(t, admin.Options{Cluster: c})
 }
 
-// ConnectWith is serve with custom options.
+// ConnectWith is Connect with custom options.
 func ConnectWith(t testing.TB, opt admin.Options) *grpc.ClientConn {
 	t.Helper()
 	opt.Socket = filepath.Join(t.TempDir(), "admin.sock")
@@ -167,3 +168,6 @@ func SubnetClient(t *testing.T, source string) adminv1.SubnetServiceClient {
 	}
 	return adminv1.NewSubnetServiceClient(Connect(t, c))
 }
+
+// ErrorOf returns the error of a call.
+func ErrorOf[T any](_ T, err error) error { return err }

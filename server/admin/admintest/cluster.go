@@ -1,4 +1,6 @@
 // Package admintest provides a fake cluster without a network, for tests of the admin API and its clients.
+// It also has fakes of the other parts of a node (answers.go), the harness that connects a test to a server
+// (calls.go), and the fixtures that the tests of several services share.
 //
 // This package is test machinery.
 package admintest

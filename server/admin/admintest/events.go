@@ -46,6 +46,7 @@ func (l EventStream) Hear() *adminv1.Event {
 	}
 }
 
+// Want checks the next events against texts, and returns the last event.
 func (l EventStream) Want(texts ...string) (last *adminv1.Event) {
 	l.t.Helper()
 	for _, text := range texts {

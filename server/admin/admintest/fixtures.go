@@ -78,6 +78,7 @@ type ThirdDown struct {
 	Down atomic.Bool
 }
 
+// Status implements admin.Cluster.
 func (c *ThirdDown) Status() membership.Status {
 	st := c.Cluster.Status()
 	st.Members[2].Alive = !c.Down.Load()
@@ -115,7 +116,8 @@ func ApplyAsColleague(t *testing.T, c *Cluster, text string) {
 // TheirSubnet and TheirHost are a colleague's additions to Source.
 const (
 	TheirSubnet = "  - prefix: 10.69.0.0/24\n"
-	TheirHost   = "    reservations:\n      - {hardware: 02:67:00:00:00:07, address: 10.69.0.7, hostname: kiosk}\n"
+	TheirHost   = "    reservations:\n" +
+		"      - {hardware: 02:67:00:00:00:07, address: 10.69.0.7, hostname: kiosk}\n"
 )
 
 // ScannerRequest returns a request to reserve an address.

@@ -1,7 +1,6 @@
 package admintest
 
 import (
-	"context"
 	"encoding/binary"
 	"log/slog"
 	"net/netip"
@@ -14,7 +13,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
-	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/coverage"
 	"port67/server/diag/waiting"
@@ -90,29 +88,26 @@ subnets:
   - {prefix: 10.73.0.0/25, name: guests, pools: [10.73.0.10-10.73.0.11]}
 `
 
-// RelaySite is a node that serves real messages from relay agents, with its admin API. It implements the
-// ports of the server that Cluster lacks. Its clock is behind the real time by Ago.
+// RelaySite is a node that serves real messages from relay agents, with its admin API. Its clock is
+// behind the real time by Ago.
 type RelaySite struct {
 	*Cluster
 	wallclock.System
-	server.Observer // nil; these messages cause no other calls than Ended
-	T               *testing.T
-	Server          *server.Server
-	Ago             time.Duration
-	XID             byte
-	table           *coverage.Table // nil unless Record was called
+	T      *testing.T
+	Server *server.Server
+	Ago    time.Duration
+	XID    byte
+	table  *coverage.Table // nil unless Record was called
 }
 
+// Now returns the time on the clock of the site.
 func (s *RelaySite) Now() time.Time { return time.Now().Add(-s.Ago) }
 
-func (*RelaySite) Extend(storage.Extend)                           {}
-func (*RelaySite) InTouch() bool                                   { return true }
-func (*RelaySite) Leader() storage.NodeID                          { return Self }
-func (*RelaySite) Handled(dhcp.Exchange, netip.Addr)               {}
-func (*RelaySite) Ask(dhcp.Exchange, []storage.NodeID)             {}
-func (*RelaySite) Send4(context.Context, []byte, dhcp.Dest) error  { return nil }
-func (*RelaySite) Send6(context.Context, []byte, dhcp.Dest) error  { return nil }
-func (*RelaySite) Ended(dhcp.Kind, outcome.Outcome, time.Duration) {}
+// InTouch implements server.Timekeeper. The server goes on serving if the cluster loses its quorum.
+func (*RelaySite) InTouch() bool { return true }
+
+// Leader implements server.Timekeeper.
+func (*RelaySite) Leader() storage.NodeID { return Self }
 
 // NewRelaySite returns a site with the configuration Campus.
 func NewRelaySite(t *testing.T) *RelaySite {
@@ -123,9 +118,10 @@ func NewRelaySite(t *testing.T) *RelaySite {
 }
 
 func (s *RelaySite) options() server.Options {
+	quiet := quietPorts{Cluster: s.Cluster}
 	return server.Options{
-		Self: Self, Cluster: ClusterID, Reader: s, Proposer: s, Timekeeper: s, Notifier: s,
-		Sender: s, Sender6: s, Observer: s, Clock: s, Logger: slog.New(slog.DiscardHandler),
+		Self: Self, Cluster: ClusterID, Reader: s, Proposer: quiet, Timekeeper: s, Notifier: quiet,
+		Sender: quiet, Sender6: quiet, Observer: quiet, Clock: s, Logger: slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -142,8 +138,10 @@ func (s *RelaySite) config() (c *config.Compiled) {
 	return c
 }
 
+// Forget implements alarms.Sources.
 func (*RelaySite) Forget(*membership.Status, netip.Addr) {}
 
+// Reports implements alarms.Sources. It returns nothing before Record.
 func (s *RelaySite) Reports(*membership.Status, time.Duration) map[storage.NodeID]*coverage.Report {
 	if s.table == nil {
 		return nil
@@ -237,4 +235,15 @@ func (s *RelaySite) WantQuiet(when string) {
 func (s *RelaySite) WaitingNow() func() []waiting.Device {
 	list := s.Server.WaitingDevices()
 	return func() []waiting.Device { return list }
+}
+
+// UnservedNow returns the present unserved clients. The result stays the same while the test goes on.
+func (s *RelaySite) UnservedNow() func() []server.UnservedClients {
+	list := s.Server.UnservedClients()
+	return func() []server.UnservedClients { return list }
+}
+
+// FillCameras leases the only address of the subnet cameras.
+func (s *RelaySite) FillCameras() {
+	s.Apply(Bind(Client(99, ""), "10.70.0.0/24", "10.70.0.10"))
 }

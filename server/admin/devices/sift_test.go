@@ -15,8 +15,10 @@ import (
 )
 
 func serviceOf(c *admintest.Cluster) *devices.Service {
-	b := api.Backend{Cluster: api.AuditedCluster{Cluster: c}}
-	return &devices.Service{Backend: b, Evaluator: &alarms.Evaluator{Backend: b}, Rosters: &devices.Rosters{}}
+	o := admintest.Answers{}.For(c)
+	b := api.Backend{Cluster: api.AuditedCluster{Cluster: c}, LastMessages: o.DHCP.LastMessages}
+	e := &alarms.Evaluator{Backend: b, Sources: o.Sources, AskNode: o.Host.AskNode, WaitingDevices: o.DHCP.WaitingDevices, SeenShared: o.DHCP.SeenShared}
+	return &devices.Service{Backend: b, Evaluator: e, Rosters: &devices.Rosters{}}
 }
 
 // tangled returns a cluster whose leases and reservations share names and identifiers at random.
