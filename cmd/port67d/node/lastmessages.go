@@ -167,7 +167,7 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 // errRemembersNone is the result of asking a node whose table is switched off.
 var errRemembersNone = errors.New("has history.clients: off in its node file")
 
-// ask returns the messages that one node remembers (admin.LastMessages).
+// ask returns the messages that one node remembers (api.LastMessages).
 func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Query,
 ) ([]lastseen.Message, error) {
 	if id == l.cluster.Self() {

@@ -116,7 +116,7 @@ func TestImpairments_ZoneInTrouble(t *testing.T) {
 	if err := cluster.AddZones(); err != nil {
 		t.Fatal(err)
 	}
-	if n := admin.CountImpairments(admin.Impairments(admintest.HourAgoCluster{cluster}, alarms.Exchanges{}))[alarms.ImpairedZone]; n != 1 {
+	if n := admin.CountImpairments(admin.Impairments(admintest.HourAgoCluster{Cluster: cluster}, alarms.Exchanges{}))[alarms.ImpairedZone]; n != 1 {
 		t.Errorf("%d zones in trouble, want 1", n)
 	}
 }

@@ -34,7 +34,7 @@ func TestReceiverInTrouble(t *testing.T) {
 			}
 			var standing admin.Cluster = cluster
 			if c.long {
-				standing = admintest.HourAgoCluster{cluster}
+				standing = admintest.HourAgoCluster{Cluster: cluster}
 			}
 			server, err := admintest.NewServer(admin.Options{Cluster: standing, Socket: filepath.Join(t.TempDir(), "admin.sock")})
 			if err != nil {

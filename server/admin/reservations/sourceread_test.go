@@ -108,7 +108,7 @@ func TestSource_BadAnswersChangeNothing(t *testing.T) {
 		r.want("a", "1=a 2=b")
 	}
 	const title = "WARNING Reservations do not follow source a"
-	for c, want := range map[admin.Cluster]bool{r.Cluster: false, admintest.HourAgoCluster{r.Cluster}: true} {
+	for c, want := range map[admin.Cluster]bool{r.Cluster: false, admintest.HourAgoCluster{Cluster: r.Cluster}: true} {
 		if got, _ := admintest.AlarmRows(t, optionsOf(c)); strings.Contains(fmt.Sprint(got), title) != want {
 			t.Errorf("got the alarms %q; want %q: %v", got, title, want)
 		}
@@ -118,7 +118,7 @@ func TestSource_BadAnswersChangeNothing(t *testing.T) {
 func TestSource_LateJob(t *testing.T) {
 	for every, want := range map[string]bool{"10m": true, "58m": false} {
 		r := newSourceRig(t, "{name: a, every: "+every+"}")
-		if got, _ := admintest.AlarmRows(t, optionsOf(admintest.HourAgoCluster{r.Cluster})); strings.Contains(fmt.Sprint(got), "source a") != want {
+		if got, _ := admintest.AlarmRows(t, optionsOf(admintest.HourAgoCluster{Cluster: r.Cluster})); strings.Contains(fmt.Sprint(got), "source a") != want {
 			t.Errorf("every %s: got %q an hour after the last table", every, got)
 		}
 		r.must("a", "1=a")
