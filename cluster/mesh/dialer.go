@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"port67/cluster/trust"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -166,7 +167,7 @@ func (d *Dialer) tried(name string, a netip.Addr, works bool) {
 
 // note records the result of an attempt to connect to a member.
 func (d *Dialer) note(id storage.NodeID, err error) {
-	var handshake interface{ Unacknowledged() bool }
+	var handshake trust.HandshakeError
 	fault := peerv1.CallFault_CALL_FAULT_UNREACHABLE
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):
@@ -176,7 +177,7 @@ func (d *Dialer) note(id storage.NodeID, err error) {
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		fault = peerv1.CallFault_CALL_FAULT_DESCRIPTORS
 	case !errors.As(err, &handshake) || !errors.Is(err, context.DeadlineExceeded):
-	case handshake.Unacknowledged():
+	case handshake.Unacknowledged:
 		fault = peerv1.CallFault_CALL_FAULT_LARGE_PACKETS
 	default:
 		fault = peerv1.CallFault_CALL_FAULT_SILENT

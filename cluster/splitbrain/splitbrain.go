@@ -325,7 +325,7 @@ func (w *Watch) warrants(in *peerv1.MeetRequest) bool {
 func (w *Watch) Knocking(dial transport.Dialer) transport.Dialer {
 	return func(ctx context.Context, addr, want, proto string) (net.Conn, error) {
 		conn, err := dial(ctx, addr, want, proto)
-		var handshake interface{ Unacknowledged() bool }
+		var handshake trust.HandshakeError
 		if proto != trust.ProtoPeer || !errors.As(err, &handshake) || errors.Is(err, context.DeadlineExceeded) {
 			return conn, err
 		}

@@ -84,17 +84,16 @@ func (c *closeWatch) Close() error {
 	return c.Conn.Close()
 }
 
-// handshakeError is the error of a handshake on an established connection.
-type handshakeError struct {
+// HandshakeError is the error of a handshake on an established connection.
+type HandshakeError struct {
 	error
-	unacknowledged bool
+	// Unacknowledged is true if the peer's kernel did not receive the handshake, which is the first large
+	// packet of a connection.
+	Unacknowledged bool
 }
 
-func (e handshakeError) Unwrap() error { return e.error }
-
-// Unacknowledged reports whether the peer's kernel did not receive the handshake, which is the first large
-// packet of a connection.
-func (e handshakeError) Unacknowledged() bool { return e.unacknowledged }
+// Unwrap returns the cause.
+func (e HandshakeError) Unwrap() error { return e.error }
 
 // ackWatch measures for how long the peer of a connection has owed an acknowledgement.
 type ackWatch struct {

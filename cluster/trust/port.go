@@ -239,7 +239,7 @@ func (k *NodeIdentity) Dial(ctx context.Context, addr, want, proto string) (net.
 	conn := tls.Client(watched, k.client(want, proto))
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = watched.Close()
-		return nil, handshakeError{fmt.Errorf("peer %s: %w", addr, err), watched.unacknowledged.Load()}
+		return nil, HandshakeError{fmt.Errorf("peer %s: %w", addr, err), watched.unacknowledged.Load()}
 	}
 	return conn, nil
 }

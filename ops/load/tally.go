@@ -150,9 +150,6 @@ func (r *Report) add(g *group, now time.Duration) {
 // LongestPause returns the longest time between two consecutive new bindings, and when that pause began.
 func (r Report) LongestPause() (pause, at time.Duration) { return longest(r.Bindings) }
 
-// LongestRenewalPause is like LongestPause, but for renewals.
-func (r Report) LongestRenewalPause() (pause, at time.Duration) { return longest(r.RenewalsAt) }
-
 func longest(times []time.Duration) (pause, at time.Duration) {
 	for i := 1; i < len(times); i++ {
 		if d := times[i] - times[i-1]; d > pause {
