@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 )
 
 // lostAnswerError is the error of a change that was sent, and whose answer has not arrived. It keeps the code
@@ -30,9 +29,8 @@ func (e *lostAnswerError) GRPCStatus() *status.Status {
 // isChange reports whether a request changes something. Every such request offers a dry run
 // (design/admin.md#lost-answers).
 func isChange(req any) bool {
-	m := req.(proto.Message).ProtoReflect() // The API sends nothing else.
-	dryRun := m.Descriptor().Fields().ByName("validate_only")
-	return dryRun != nil && !m.Get(dryRun).Bool()
+	change, ok := req.(interface{ GetValidateOnly() bool })
+	return ok && !change.GetValidateOnly()
 }
 
 // afterSending returns the error to report for a change that was sent. A node adds details to its own errors
