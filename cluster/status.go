@@ -69,8 +69,8 @@ func (n *Node) Status() membership.Status {
 		m.Voter, m.Buckets = voters[node.ID], count[node.ID]
 		m.Apart, m.Halted = apart[node.ID], n.isHalted(node.ID)
 		n.addCondition(&m)
-		standing, _ := n.mesh.TakeOverStatus(node.ID)
-		neverHeard := standing == nil
+		takeOver, _ := n.mesh.TakeOverStatus(node.ID)
+		neverHeard := takeOver == nil
 		if node.ID != n.id && (m.Voter && neverHeard || !m.Voter && !m.Alive && !node.Removed) {
 			s.Yields = false
 		}

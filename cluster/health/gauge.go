@@ -110,7 +110,7 @@ type CommitProgress struct {
 	Led   bool          // this process has committed an entry as leader
 }
 
-// CommitProgress returns the current values.
+// Progress returns the current values.
 func (g *CommitGauge) Progress(now time.Time) CommitProgress {
 	g.mu.Lock()
 	defer g.mu.Unlock()

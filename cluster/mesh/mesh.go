@@ -45,9 +45,9 @@ const (
 type Local struct {
 	// Facts lacks Now, Self, Commits, and the contacts of the members.
 	leadership.Facts
-	Nodes    []storage.Node   // the records of the members
-	Writing  time.Duration    // the age of the current write to the log
-	Standing *peerv1.Standing // for the other members
+	Nodes          []storage.Node   // the records of the members
+	Writing        time.Duration    // the age of the current write to the log
+	TakeOverStatus *peerv1.Standing // for the other members
 }
 
 // Options connect a Mesh to its node.
@@ -200,7 +200,7 @@ func (m *Mesh) round(local Local) (v leadership.Verdict, due []storage.NodeID) {
 	v = m.judge.Decide(&m.local.Facts)
 	m.own = toProto(&v.Tell)
 	m.own.Faults = m.faults(now)
-	m.own.Standing = local.Standing
+	m.own.Standing = local.TakeOverStatus
 	for id, p := range m.peers {
 		if !p.calling && (v.Urgent || now.Sub(p.tried) > leadership.CalmEvery-m.o.Interval/2) {
 			p.calling, p.tried = true, now

@@ -331,9 +331,10 @@ const (
 
 // oldNodesAdvice is the refusal to restart a cluster that has nodes before rollingRelease.
 const oldNodesAdvice = `no node was restarted: a rolling upgrade needs release %[1]s or later, but %[2]s.
-To upgrade without an interruption, install %[1]s on all nodes, and run this with its dhcpctl:
+To upgrade without an interruption, install %[1]s on all nodes, and run these lines with its dhcpctl:
   dhcpctl cluster upgrade run
-Then install the new release, and repeat the command.
+  dhcpctl cluster upgrade finalize
+Then install the new release, and repeat the first line.
 To upgrade in one step, with an interruption, create a backup, and install the new release on all nodes.
 Then run each of these lines as root on all nodes, before you go on to the next line:
   port67d check

@@ -197,7 +197,9 @@ func (r *reservations) Delete(ctx context.Context, req resource.DeleteRequest,
 		return
 	}
 	_, err := r.change(ctx, &adminv1.ReservationChange{
-		Delete: true, Reservation: &adminv1.Reservation{Number: state.number(), RecordRevision: seen(before)},
+		Delete:      true,
+		Managed:     true,
+		Reservation: &adminv1.Reservation{Number: state.number(), RecordRevision: seen(before)},
 	})
 	if err == nil {
 		return

@@ -76,7 +76,10 @@ func TestGate_Reservations(t *testing.T) {
 		"program's host": {feature.AddedHosts, false, create, plain + ` settings: "{}"`},
 		"settings":       {feature.AddedHosts, false, create, plain + bootFile},
 		"managed":        {feature.AddedHosts, false, "ChangeReservations", `changes {managed: true ` + plain + `}`},
-		"new settings":   {feature.AddedHosts, true, update, key + plain + ` update_mask {paths: "address"}` + bootFile},
+		"managed deletion": {
+			feature.AddedHosts, true, "ChangeReservations", `changes {managed: true delete: true reservation {number: 1}}`,
+		},
+		"new settings": {feature.AddedHosts, true, update, key + plain + ` update_mask {paths: "address"}` + bootFile},
 		"move to the file": {
 			feature.AddedHosts, true, update, key + `reservation {rarp: true} update_mask {paths: "rarp"}`,
 		},

@@ -18,7 +18,7 @@ const (
 	contextLen = 80
 )
 
-// The kinds of an DiffObject.
+// The kinds of a DiffObject.
 const (
 	Added   = "added"
 	Changed = "changed"
@@ -43,7 +43,7 @@ type DiffObject struct {
 	Fields []DiffField
 }
 
-// DiffField is one value of an DiffObject. An empty text means that the value is not set.
+// DiffField is one value of a DiffObject. An empty text means that the value is not set.
 type DiffField struct {
 	Name, Before, After string
 	// Chosen is true if After is an address that Apply chooses (see Stored.WithChosen).

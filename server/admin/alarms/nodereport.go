@@ -75,18 +75,18 @@ func UnservedClientsIn(reports map[storage.NodeID]*NodeReport) (out []*adminv1.U
 	return out
 }
 
-// addAlarms adds the alarms that only this node can raise, and the ages of the alarms that are active.
-func (r *NodeReport) addAlarms(own raised, standing *Evaluation) {
+// addAlarms adds the alarms that only this node can raise, and the ages of the active alarms.
+func (r *NodeReport) addAlarms(own raised, active *Evaluation) {
 	r.Alarms = map[string]string{}
 	for subject, a := range own {
-		if standing.continues(a) {
-			standing.began[subject].stamp(a)
+		if active.continues(a) {
+			active.began[subject].stamp(a)
 		}
 		r.Alarms[subject], r.Details = a.GetText(), append(r.Details, a)
 	}
-	for subject, a := range standing.alarms {
+	for subject, a := range active.alarms {
 		if own[subject] == nil {
-			r.Details = append(r.Details, standing.began[subject].stamp(&Alarm{Subject: subject, Kind: a.GetKind()}))
+			r.Details = append(r.Details, active.began[subject].stamp(&Alarm{Subject: subject, Kind: a.GetKind()}))
 		}
 	}
 }

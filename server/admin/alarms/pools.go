@@ -60,7 +60,7 @@ func isFullByDesign(s *shortage.Shortage) bool {
 
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open
 // to them. active holds the earlier alarms.
-func (fi *Evaluator) addLowPools(alarms, standing raised) {
+func (fi *Evaluator) addLowPools(alarms, active raised) {
 	fi.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
 		for _, sub := range link.Subnets {
 			for _, p := range sub.Pools {
@@ -70,7 +70,7 @@ func (fi *Evaluator) addLowPools(alarms, standing raised) {
 				for _, classes := range p.Audiences(audiencesMax) {
 					client := shortage.Client{Classes: slices.Concat(classes, link.DatedClassesAt(now))}
 					client.Prefixes = sub.Delegates
-					addLowPool(v, alarms, standing, new(shortage.Of(v, link, client)))
+					addLowPool(v, alarms, active, new(shortage.Of(v, link, client)))
 				}
 			}
 		}
@@ -79,14 +79,14 @@ func (fi *Evaluator) addLowPools(alarms, standing raised) {
 
 // addLowPool adds the alarm about the pools of one kind of client. It has the subject that it will have when
 // the pools are full.
-func addLowPool(v storage.View, alarms, standing raised, s *shortage.Shortage) {
+func addLowPool(v storage.View, alarms, active raised, s *shortage.Shortage) {
 	if s.Free == 0 || s.Waits() || isFullByDesign(s) {
 		return
 	}
 	p := s.OpenPools()[0]
 	subject, name := poolSubject(s, p)
 	least := float64(lowPercent)
-	if standing[subject] != nil {
+	if active[subject] != nil {
 		least = enoughPercent
 	}
 	if alarms[subject] == nil && 100*float64(s.Free) < least*float64(s.Size) {

@@ -353,18 +353,18 @@ func (f *subscriber) sendAlarms() error {
 		return nil
 	}
 	f.alarmsAt = time.Now().Add(alarms.AlarmPause)
-	standing := f.Evaluator.AlarmsNow()
+	active := f.Evaluator.AlarmsNow()
 	tell := func(a *adminv1.Alarm) error { return f.send(notify.AlarmEvent(a)) }
 	for _, subject := range slices.Sorted(maps.Keys(f.known)) {
-		if a := f.known[subject]; standing.Texts[subject] != a.GetText() {
+		if a := f.known[subject]; active.Texts[subject] != a.GetText() {
 			if err := tell(notify.Cleared(a)); err != nil {
 				return err
 			}
 			delete(f.known, subject)
 		}
 	}
-	for _, subject := range slices.Sorted(maps.Keys(standing.Texts)) {
-		a, told := standing.Alarm(subject), f.known[subject]
+	for _, subject := range slices.Sorted(maps.Keys(active.Texts)) {
+		a, told := active.Alarm(subject), f.known[subject]
 		if told == nil || a.GetSeverity() != told.GetSeverity() || (a.GetMute() == nil) != (told.GetMute() == nil) {
 			f.known[subject] = a
 			if err := tell(a); err != nil {

@@ -32,15 +32,15 @@ func TestReceiverInTrouble(t *testing.T) {
 			if err := cluster.AddZones(); err != nil {
 				t.Fatal(err)
 			}
-			var standing admin.Cluster = cluster
+			var served admin.Cluster = cluster
 			if c.long {
-				standing = admintest.HourAgoCluster{Cluster: cluster}
+				served = admintest.HourAgoCluster{Cluster: cluster}
 			}
-			server, err := admintest.NewServer(admin.Options{Cluster: standing, Socket: filepath.Join(t.TempDir(), "admin.sock")})
+			server, err := admintest.NewServer(admin.Options{Cluster: served, Socket: filepath.Join(t.TempDir(), "admin.sock")})
 			if err != nil {
 				t.Fatal(err)
 			}
-			conn := admintest.Connect(t, standing)
+			conn := admintest.Connect(t, served)
 			source := "event-receivers: [{name: ipam, url: \"https://ipam.example.org/\"}]\n"
 			if _, err := adminv1.NewConfigServiceClient(conn).ApplyConfig(admintest.Deadline(t),
 				&adminv1.ApplyConfigRequest{Source: source, Overwrite: true}); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/api"
 	"port67/server/admin/configs"
 	"port67/storage"
 	"port67/storage/config"
@@ -23,8 +24,18 @@ func markProgramHost(r *reservation.Record) {
 }
 
 // markManaged marks the records whose change in req has the field managed. It skips a record that has extras
-// already, so that keepOptions keeps them.
-func (s *Service) markManaged(req *adminv1.ChangeReservationsRequest, changes []storage.ReservationChange) {
+// already, so that keepOptions keeps them. A cluster that cannot store the mark refuses deletions too,
+// because Terraform replaces a reservation by deleting and creating it.
+func (s *Service) markManaged(req *adminv1.ChangeReservationsRequest, changes []storage.ReservationChange,
+) error {
+	if !slices.ContainsFunc(req.GetChanges(), (*adminv1.ReservationChange).GetManaged) {
+		return nil
+	}
+	marked := storage.ChangeReservations{Changes: make([]storage.ReservationChange, 1)}
+	markProgramHost(&marked.Changes[0].Record)
+	if r, beyond := storage.Beyond(marked, s.level()); beyond {
+		return api.ErrRefusal("reservations", r)
+	}
 	_, book := s.inForce()
 	for i, c := range req.GetChanges() {
 		if !c.GetManaged() || c.GetDelete() {
@@ -34,6 +45,7 @@ func (s *Service) markManaged(req *adminv1.ChangeReservationsRequest, changes []
 			markProgramHost(&changes[i].Record)
 		}
 	}
+	return nil
 }
 
 // belongsToFile reports whether r is a program's host that the configuration file repeats. Commands then

@@ -277,7 +277,9 @@ func (s *Service) ChangeReservations(ctx context.Context, req *adminv1.ChangeRes
 	if len(resp.GetProblems()) > 0 {
 		return resp, nil
 	}
-	s.markManaged(req, changes)
+	if err := s.markManaged(req, changes); err != nil {
+		return nil, err
+	}
 	newPlaces := s.placesOf(changes)
 	made, problems, err := s.changeRecords(ctx, changes, "", req.GetValidateOnly())
 	if err != nil {
