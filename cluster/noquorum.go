@@ -55,7 +55,8 @@ func (n *Node) keepNoQuorumCopy(ctx context.Context) error {
 			since = time.Now()
 			continue
 		}
-		if n.noQuorum.Store(&noQuorumCopy{c, applied}); c != nil {
+		n.noQuorum.Store(&noQuorumCopy{c, applied})
+		if c != nil {
 			n.logger.Warn("no quorum: this node serves reserved devices alone", "reservations", c.Len(),
 				"remedy", "start nodes until a majority is running")
 		}
@@ -82,7 +83,8 @@ func (n *Node) copyForNoQuorum(applied uint64) (c *noquorum.Copy, err error) {
 		}
 	}
 	committed, used := noquorum.Survey(log)
-	if n.Read(func(v storage.View) { used = used || noquorum.Used(v) }); err != nil || !used {
+	n.Read(func(v storage.View) { used = used || noquorum.Used(v) })
+	if err != nil || !used {
 		return nil, err
 	}
 	var b bytes.Buffer

@@ -21,7 +21,9 @@ func (s *Server) decideWithoutQuorum(b *buffers4) {
 		return
 	}
 	self, usual := b.self, &b.decision
-	if self.NoQuorumCopy, self.Trace = s.noQuorum.NoQuorumCopy(), nil; self.NoQuorumCopy == nil {
+	self.NoQuorumCopy = s.noQuorum.NoQuorumCopy()
+	self.Trace = nil
+	if self.NoQuorumCopy == nil {
 		return
 	}
 	v := self.NoQuorumCopy.View()

@@ -65,7 +65,8 @@ func (s *State) Prepare(f Found, wall int64) Result {
 		return refuse(WrongLevel, "a restore needs a node that supports feature level 4")
 	}
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
-	if s.recovery.predecessor.members = ViewOf(s).OldMembers(); !s.awaitsOldClients() {
+	s.recovery.predecessor.members = ViewOf(s).OldMembers()
+	if !s.awaitsOldClients() {
 		s.recovery.predecessor.bookings = nil
 	}
 	s.recovery.predecessor.began, s.recovery.predecessor.tookOver = 0, 0

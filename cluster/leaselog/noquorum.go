@@ -42,7 +42,8 @@ func (a *noQuorumLines) keep(older []line, newer ...line) {
 	if older != nil {
 		a.lines = append(older, a.lines...)
 	}
-	if a.lines = append(a.lines, newer...); len(a.lines) > noQuorumLinesMax {
+	a.lines = append(a.lines, newer...)
+	if len(a.lines) > noQuorumLinesMax {
 		first, last := a.lines[0], len(a.lines)-noQuorumLinesMax/2
 		if first.BeginTime == nil {
 			first.BeginTime = &first.Time

@@ -228,7 +228,8 @@ func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest,
 		return redundancy.TakeOverResult{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
 	request.Claim.Lasting = request.GetClaim().GetLasting() || asked.ClosePools
-	if request.Claim.Doubt = out.Doubt; asked.ValidateOnly {
+	request.Claim.Doubt = out.Doubt
+	if asked.ValidateOnly {
 		return out, nil
 	}
 	if err := t.askAll(ctx, site, plan, request, false); err != nil {

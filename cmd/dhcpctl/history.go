@@ -218,7 +218,8 @@ func journalNotes(inv *invocation.Invocation, all *adminv1.ListLeaseHistoryRespo
 		if g.GetBeginTime() != nil {
 			from = "from " + output.Clock(g.GetBeginTime()) + " to"
 		}
-		if to = output.Clock(g.GetEndTime()); to == "" {
+		to = output.Clock(g.GetEndTime())
+		if to == "" {
 			to = "an unknown time"
 		}
 		fmt.Fprintf(inv.Err, "no events are known %s %s: %s; ask another node with --node\n", from, to, why)

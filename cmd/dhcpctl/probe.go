@@ -186,7 +186,8 @@ func formatOption(o load.ProbeOption) (name, value string) {
 	if name = def.Name; name == "" {
 		name = fmt.Sprintf("option-%d", o.Code)
 	}
-	if value = load.FormatOption(o.Code, o.Data); value != "" {
+	value = load.FormatOption(o.Code, o.Data)
+	if value != "" {
 		return name, value
 	}
 	if v, err := definitions.Decode(def, o.Data); err == nil {

@@ -429,7 +429,8 @@ only if the address is in a pool that the client may use.
 			if err != nil {
 				return err
 			}
-			if warn(inv, resp.GetWarnings()); resp.GetReservation().GetRarp() {
+			warn(inv, resp.GetWarnings())
+			if resp.GetReservation().GetRarp() {
 				warn(inv, []string{rarpWarning})
 			}
 			if err := inv.Confirm(c, "Delete the reservation %s?",

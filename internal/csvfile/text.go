@@ -43,7 +43,8 @@ func DecodeText(file []byte) (Text, error) {
 	if t.Garbled = strings.Contains(t.Raw, "\x00"); t.Garbled || utf8.ValidString(t.Raw) {
 		return t, nil
 	}
-	if t.Garbled = !textfile.IsWindows1252(t.Raw); t.Garbled {
+	t.Garbled = !textfile.IsWindows1252(t.Raw)
+	if t.Garbled {
 		return t, nil
 	}
 	between := func(r rune) bool { return strings.ContainsRune(" \n\t,;|\"", r) }

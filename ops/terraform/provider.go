@@ -144,7 +144,8 @@ func (s *settings) options(getenv func(string) string) (o client.Options, err er
 	if o.CA, err = read("ca", cmp.Or(s.CA.ValueString(), saved.CA)); err != nil {
 		return o, err
 	}
-	if o.Token = textfile.Trim(s.Token.ValueString()); o.Token != "" {
+	o.Token = textfile.Trim(s.Token.ValueString())
+	if o.Token != "" {
 		return o, nil
 	}
 	if file := cmp.Or(s.TokenFile.ValueString(), saved.Token); file != "" && s.Cert.ValueString() == "" {

@@ -26,7 +26,8 @@ type flattener struct {
 // leaf adds an element below parent, which is nil at the top level, and returns the element.
 func (f *flattener) leaf(parent *item, kind StepKind, name, value string) *item {
 	i := &item{Step: Step{Kind: kind, Name: name}, parent: parent, value: value}
-	if i.path = i.Describe(); parent != nil {
+	i.path = i.Describe()
+	if parent != nil {
 		i.Outer, i.path = &parent.Step, parent.path+", "+i.path
 	}
 	f.items = append(f.items, i)

@@ -206,7 +206,8 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	if n.applied < len(j.log)-1 || !own.Has(lease.AddrBucket(a)) {
 		d.terms = 0
 	}
-	if n.note("offers %v to d%d", a, d.id); j.isPinned(n, a, d) {
+	n.note("offers %v to d%d", a, d.id)
+	if j.isPinned(n, a, d) {
 		d.terms = 0
 		return
 	}

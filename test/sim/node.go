@@ -155,7 +155,8 @@ func (n *node) start() {
 	n.later(n.c.w.between(0, leaderEvery), n.leaderRound)
 	n.later(n.c.w.between(0, extendEvery), n.flushes)
 	n.startVerdicts()
-	if n.noQuorum = (noQuorumCopy{applied: n.applied, since: n.c.w.now}); n.c.promises {
+	n.noQuorum = (noQuorumCopy{applied: n.applied, since: n.c.w.now})
+	if n.c.promises {
 		n.later(reportEvery, n.keepNoQuorumCopy)
 	}
 }

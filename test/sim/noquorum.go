@@ -79,7 +79,8 @@ func (n *node) keepNoQuorumCopy() {
 		}
 	}
 	committed, used := noquorum.Survey(log)
-	if l.built = true; used || noquorum.Used(storage.ViewOf(n.state)) {
+	l.built = true
+	if used || noquorum.Used(storage.ViewOf(n.state)) {
 		state, err := storage.Restore(bytes.NewReader(n.c.snapshotOf(n.state)))
 		if err != nil {
 			n.c.judge.broken("P14: %s cannot copy its state: %v", n.id, err)

@@ -259,7 +259,8 @@ func leaseOf(l *importer.Lease, now int64, fields map[string]string, order dateO
 		if !ok {
 			return false, true, fmt.Errorf("ClientId %.60q is not in the form 02-67-00-00-00-01", fields[columnClient])
 		}
-		if l.ClientID, ok = config.WindowsIdentifier(shown); !ok {
+		l.ClientID, ok = config.WindowsIdentifier(shown)
+		if !ok {
 			l.ClientID = append([]byte{0}, shown...) // ReadLeases reports this.
 		}
 		if len(shown) == 6 {

@@ -50,7 +50,8 @@ func (l EventStream) Hear() *adminv1.Event {
 func (l EventStream) Want(texts ...string) (last *adminv1.Event) {
 	l.t.Helper()
 	for _, text := range texts {
-		if last = l.Hear(); last.GetText() != text {
+		last = l.Hear()
+		if last.GetText() != text {
 			l.t.Errorf("heard %q, want %q", last.GetText(), text)
 		}
 	}

@@ -24,7 +24,8 @@ func NodesOf(st membership.Status) []*adminv1.Node {
 		}
 		n := nodeOf(&st.Members[i], st.Self)
 		if n.GetSelf() && checks.Sound(n) && st.LossesBearable < 0 && st.Unapplied > 0 {
-			if n.Trouble = "serves no client until there is a quorum"; st.ServedWithoutQuorum > 0 {
+			n.Trouble = "serves no client until there is a quorum"
+			if st.ServedWithoutQuorum > 0 {
 				n.Trouble = "serves only reserved devices until there is a quorum"
 			}
 			n.TroubleKind = adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM

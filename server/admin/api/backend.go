@@ -178,7 +178,8 @@ func PageOf[T any](items []T, token string, size int32, key func(T) string) ([]T
 
 // ParseAddr parses the address in a request field.
 func ParseAddr(field, words string) (netip.Addr, error) {
-	if words = textfile.Trim(words); words == "" {
+	words = textfile.Trim(words)
+	if words == "" {
 		return netip.Addr{}, ErrField(field, "missing: give an address, such as 10.67.0.100")
 	}
 	a, err := netip.ParseAddr(words)

@@ -85,7 +85,8 @@ func OptionValue(words string, list bool) (string, bool) {
 	}
 	var elements []string
 	for e := range strings.SplitSeq(words, ",") {
-		if e = textfile.Trim(e); e != "" {
+		e = textfile.Trim(e)
+		if e != "" {
 			elements = append(elements, e)
 		}
 	}

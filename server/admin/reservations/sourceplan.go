@@ -181,7 +181,8 @@ func (p *sheetPlan) hasColumn(label string) bool {
 	if p.labels == nil {
 		p.labels = make(map[string]bool)
 		for _, c := range p.table.Columns {
-			if p.labels[c.Label] = true; devicetable.Describe(c).GetSecret() {
+			p.labels[c.Label] = true
+			if devicetable.Describe(c).GetSecret() {
 				// A stored secret goes without a question.
 				p.labels[c.Name] = true
 			}

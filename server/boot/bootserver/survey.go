@@ -246,7 +246,8 @@ func (v *survey) compare() {
 				continue
 			}
 		}
-		if contents[valid(f.name)] = seen[f.version]; f.plain {
+		contents[valid(f.name)] = seen[f.version]
+		if f.plain {
 			digests[valid(f.name)] = seen[f.version]
 			v.room -= len(f.name) + entrySize
 		}

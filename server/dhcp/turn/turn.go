@@ -65,7 +65,8 @@ func Of(f *Facts) Verdict {
 		v.Replaces = f.Leader
 	}
 	if v.Why == Behind {
-		if v.Ahead = dhcp.Ahead(f.View, f.Node, v.First, f.Bucket, f.Path, f.Peers); len(v.Ahead) == 0 {
+		v.Ahead = dhcp.Ahead(f.View, f.Node, v.First, f.Bucket, f.Path, f.Peers)
+		if len(v.Ahead) == 0 {
 			v.Why = OthersSilent
 		}
 	}
