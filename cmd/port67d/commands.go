@@ -341,7 +341,17 @@ func checkStart(out io.Writer, s node.Settings) error {
 	for _, w := range warnings {
 		fmt.Fprintf(out, "warning: %s\n", w)
 	}
-	return errors.Join(checkHost(s), unusable, taken, denied)
+	return errors.Join(checkHost(s), unusable, checkSecret(&s), taken, denied)
+}
+
+// checkSecret returns an error if the secret for single sign-on is not text. checkPaths warns of a file that
+// cannot be read.
+func checkSecret(s *node.Settings) error {
+	_, err := s.SignIn.Secret()
+	if _, notText := errors.AsType[*textfile.Error](err); notText {
+		return fmt.Errorf("sign-in.secret-file: %w", err)
+	}
+	return nil
 }
 
 // servedHere returns the interfaces of this host on which s serves clients.

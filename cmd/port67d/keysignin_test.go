@@ -4,11 +4,14 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
+	"io"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +20,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/coreos/go-oidc/v3/oidc/oidctest"
 
+	"port67/cmd/port67d/node"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -168,4 +172,17 @@ func observeAccount(t *testing.T, k *keyNodes) {
 
 func observePerson(t *testing.T, k *keyNodes) {
 	wantEqual(t, "the person of the login", k.signIn(t).person, "ada")
+}
+
+// The node reads the secret only at a sign-in, so the check before a restart must find a file that is not text.
+func TestCheckStart_SecretInUTF16WithoutMark(t *testing.T) {
+	for content, refused := range map[string]bool{"s\x00e\x00": true, "\xff\xfes\x00e\x00": false, "se": false} {
+		var s node.Settings
+		s.SignIn.SecretFile = filepath.Join(t.TempDir(), "secret")
+		must(t, os.WriteFile(s.SignIn.SecretFile, []byte(content), 0o600))
+		got := fmt.Sprint(checkStart(io.Discard, s))
+		if strings.Contains(got, "byte-order mark") != refused {
+			t.Errorf("%q: got %s, want a refusal of the encoding: %t", content, got, refused)
+		}
+	}
 }

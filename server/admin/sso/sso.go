@@ -273,18 +273,27 @@ func (p *Provider) oauthConfig(ctx context.Context) (*oauth2.Config, *oidc.Provi
 		}
 		p.known.Store(known)
 	}
-	file, err := os.ReadFile(p.opt.SecretFile)
+	secret, err := p.opt.Secret()
 	if err != nil {
 		return nil, nil, fmt.Errorf("secret for %s: %w", p.host(), err)
 	}
-	secret, err := textfile.Lenient(file)
-	if err != nil {
-		return nil, nil, fmt.Errorf("secret for %s: %s: %w", p.host(), p.opt.SecretFile, err)
-	}
 	return &oauth2.Config{
-		ClientID: p.opt.ClientID, ClientSecret: textfile.Trim(secret), Endpoint: known.Endpoint(),
+		ClientID: p.opt.ClientID, ClientSecret: secret, Endpoint: known.Endpoint(),
 		RedirectURL: p.opt.URL + "/sign-in/done", Scopes: append([]string{oidc.ScopeOpenID}, p.opt.Scopes...),
 	}, known, nil
+}
+
+// Secret reads the client's secret from its file.
+func (o *Options) Secret() (string, error) {
+	file, err := os.ReadFile(o.SecretFile)
+	if err != nil {
+		return "", err
+	}
+	secret, err := textfile.Lenient(file)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", o.SecretFile, err)
+	}
+	return textfile.Trim(secret), nil
 }
 
 // exchange exchanges a code for an ID token and returns its claims. The token must be signed by the provider,
