@@ -354,3 +354,49 @@ func comparePrefixes(a, b netip.Prefix) int {
 // LimitAddresses6 is the default limit on concurrent leases in an IPv6 address pool. Such a pool has more
 // addresses than there is memory for leases.
 const LimitAddresses6 = 262_144
+
+// AddIPv6 adds IPv6 subnets to the named link of c. c must not be shared yet, and the link must have no IPv4
+// subnets. For each subnet the caller sets Subnet, Delegates, Pools (with Pool, Length and Limit) and
+// Reserved (with Reservation and Prefix). A reserved prefix may lie in another of the subnets. AddIPv6 is for
+// tests.
+func (c *Compiled) AddIPv6(link string, subnets ...*CompiledSubnet) {
+	l := c.link(link)
+	var holes []lease.Range
+	for _, s := range subnets {
+		s.Link, s.guard = l, guardOf(s.Classes, s.Period)
+		s.Allocation = s.Subnet.Allocation.withDefault()
+		s.Effective, s.byAddr = c.Global.under(&s.Settings), make(map[netip.Addr]*CompiledReservation)
+		l.Subnets, l.Identity = append(l.Subnets, s), s.Effective.Identity
+		c.bySubnet = append(c.bySubnet, s)
+		for _, h := range s.Exclude {
+			holes = append(holes, lease.Range(h))
+		}
+	}
+	slices.SortFunc(c.bySubnet, func(a, b *CompiledSubnet) int { return comparePrefixes(a.Prefix, b.Prefix) })
+	for _, s := range subnets {
+		for i, r := range s.Reserved {
+			prefix := r.Prefix
+			r = c.compileReservation(r.Reservation, s, s.Effective)
+			r.Prefix, s.Reserved[i] = prefix, r
+			s.index.add(r)
+			if r.Address.IsValid() {
+				holes = append(holes, lease.Range{First: r.Address, Last: r.Address})
+			}
+			if in, ok := c.SubnetOf(prefix.Addr()); ok {
+				in.byAddr[prefix.Addr()] = r
+				holes = append(holes, lease.Range{
+					First: prefix.Addr(), Last: lease.LastOf(prefix.Addr(), uint8(prefix.Bits())),
+				})
+			}
+		}
+	}
+	c.steps = c.inOrder(c.used)
+	for _, s := range subnets {
+		for _, p := range s.Pools {
+			p.Subnet, p.Effective, p.guard = s, s.Effective.under(&p.Settings), guardOf(p.Classes, p.Period)
+			p.fill(holes)
+		}
+		slices.SortFunc(s.byRange, func(a, b poolRange) int { return a.First.Compare(b.First) })
+	}
+	c.compileCeilings()
+}
