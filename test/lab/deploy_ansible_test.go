@@ -102,7 +102,7 @@ func TestAnsible(t *testing.T) {
 	}
 	play := func(release, more string) string {
 		t.Helper()
-		out, err := run(ctx, "sh", "-ec", fmt.Sprintf("cd ../deploy/ansible && "+
+		out, err := run(ctx, "sh", "-ec", fmt.Sprintf("cd ../../ops/deploy/ansible && "+
 			"ANSIBLE_REMOTE_TEMP=%s ANSIBLE_PIPELINING=1 ansible-playbook -i hosts.yaml -i %s %s "+
 			"-e port67_package=%s site.yaml", l.Dir(), file, more, debOf(t, release)))
 		if err != nil {

@@ -67,7 +67,7 @@ func outputsHang(t *testing.T, nodes int) {
 		&adminv1.CaptureMessagesRequest{})
 
 	// This comes before the load, because after a further election the leader would postpone its updates.
-	r.serveUntilHung(n, map[string][]string{"DNS update": {"dnsupdate/client.(*Client).exchange", "waitRead"}})
+	r.serveUntilHung(n, map[string][]string{"DNS update": {"ddnsclient.(*Client).exchange", "waitRead"}})
 	r.serveNew(4000)
 	key, err := age.GenerateX25519Identity()
 	r.must(err)
