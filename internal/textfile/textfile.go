@@ -74,11 +74,9 @@ func Lenient(file []byte) (string, error) {
 	if err := checkMark(file); err != nil {
 		return "", err
 	}
-	// Bytes in memory can always be read. The first pass avoids the copies of a growing buffer.
-	size, _ := io.Copy(io.Discard, decoded(bytes.NewReader(file)))
 	var b strings.Builder
-	b.Grow(int(size))
-	_, _ = io.Copy(&b, decoded(bytes.NewReader(file)))
+	b.Grow(len(file))
+	_, _ = io.Copy(&b, decoded(bytes.NewReader(file))) // Bytes in memory can always be read.
 	return unixLines(b.String()), nil
 }
 
