@@ -12,6 +12,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp/classify"
 	"port67/storage/config"
@@ -291,7 +292,7 @@ A rollback does not change or restore reservations outside the configuration fil
 			if err != nil {
 				return err
 			}
-			if hasLevel(inv, c, recordsLevel) {
+			if hasLevel(inv, c, feature.Records) {
 				fmt.Fprintln(inv.Err, "note: a rollback does not change or restore reservations outside the "+
 					"configuration file; dhcpctl reservation list shows all reservations")
 			}

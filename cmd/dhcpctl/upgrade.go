@@ -28,8 +28,6 @@ const (
 	steadyTime = 30 * time.Second
 	// lagMax is the maximum number of log entries that a node may be behind. Some entries are always in transit.
 	lagMax = 128
-	// recordsLevel is the first feature level that stores new reservations outside the configuration file.
-	recordsLevel = feature.Records
 )
 
 // clusterUpgradeStatus returns the command that shows the nodes' versions and the cluster's feature level.
@@ -81,7 +79,7 @@ already at that level, so scripts can repeat it.`,
 			if resp.GetLevel() == resp.GetPreviousLevel() {
 				return inv.Report(resp, "feature level is already %d", resp.GetLevel())
 			}
-			if resp.GetPreviousLevel() < recordsLevel && resp.GetLevel() >= recordsLevel {
+			if resp.GetPreviousLevel() < feature.Records && resp.GetLevel() >= feature.Records {
 				fmt.Fprintln(inv.Err, "note: after this step, reservations that you add with commands, the console or "+
 					"the API are stored outside the configuration file. config show does not list these reservations, "+
 					"and config rollback does not restore them. For an inventory, use dhcpctl reservation list.")

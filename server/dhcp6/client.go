@@ -14,10 +14,6 @@ import (
 	"port67/storage/lease"
 )
 
-// clientLevel is the feature level from which reserved leases pass from one IA to the next, and leases of
-// removed subnets are withdrawn.
-const clientLevel = feature.Clients
-
 // htypeEthernet is the hardware type of Ethernet (RFC 826).
 const htypeEthernet = 1
 
@@ -188,7 +184,7 @@ func (c *chooser) client(k lease.Key) storage.Client {
 // card (V6-040). It must be the only IA of its kind in the message, because IAs of one message run at the
 // same time. In a RENEW or REBIND it must name a reserved lease, so that a running client is not moved.
 func (c *chooser) succeeds(k lease.Key) bool {
-	if c.view.Level() < clientLevel || c.hardware == "" || c.Classes[0] != config.Known {
+	if c.view.Level() < feature.Clients || c.hardware == "" || c.Classes[0] != config.Known {
 		return false
 	}
 	n, wants := 0, c.query.Type == Solicit || c.query.Type == Request

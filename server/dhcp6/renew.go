@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
@@ -137,7 +138,7 @@ func (c *chooser) name(a *Answer) (known bool) {
 	}
 	a.unnamed = len(a.named) == 0
 	for _, l := range c.view.Held(a.Key) {
-		here := c.link.Contains(l.Addr) || c.view.Level() >= clientLevel && !c.elsewhere(l.Addr)
+		here := c.link.Contains(l.Addr) || c.view.Level() >= feature.Clients && !c.elsewhere(l.Addr)
 		if l.FreeFrom() <= c.view.Clock() || !here || l.Restored == lease.Uncertain {
 			continue
 		}

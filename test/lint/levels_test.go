@@ -45,22 +45,13 @@ func TestLevels_FixturesBeginAtTheNewest(t *testing.T) {
 // The old rules of the state machine have one form, so that a search for a feature finds all of them:
 // s.before(feature.X) for the level of a state, and level < feature.X for any other level.
 func TestLevels_OldRulesHaveOneForm(t *testing.T) {
-	isFeature := func(e ast.Expr) bool {
-		s, ok := e.(*ast.SelectorExpr)
-		return ok && types.ExprString(s.X) == "feature" && s.Sel.Name != "Latest"
-	}
 	ofState := regexp.MustCompile(`(^|\.)s\.level$`)
 	for _, f := range load(t).files {
-		if f.test() || !strings.HasPrefix(strings.TrimPrefix(f.path, "internal/"), "storage/") {
+		if f.test() || !strings.HasPrefix(f.path, "storage/") {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case *ast.ValueSpec:
-				if slices.ContainsFunc(n.Values, isFeature) {
-					t.Errorf("%s: %s is a second name of a feature: name the feature itself", f.path, n.Names[0])
-				}
-			case *ast.BinaryExpr:
+			if n, ok := n.(*ast.BinaryExpr); ok {
 				hasForm := n.Op == token.LSS && isFeature(n.Y) && !ofState.MatchString(types.ExprString(n.X))
 				if (isFeature(n.X) || isFeature(n.Y)) && !hasForm {
 					t.Errorf("%s: %s: write s.before(feature.X), or level < feature.X without a state", f.path,
@@ -70,4 +61,25 @@ func TestLevels_OldRulesHaveOneForm(t *testing.T) {
 			return true
 		})
 	}
+}
+
+// A search for a feature finds all its uses only if the feature has no second name.
+func TestLevels_FeaturesHaveOneName(t *testing.T) {
+	for _, f := range load(t).files {
+		if f.test() || covered(f.dir(), []string{"internal/feature", "test/..."}) {
+			continue
+		}
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			if n, ok := n.(*ast.ValueSpec); ok && slices.ContainsFunc(n.Values, isFeature) {
+				t.Errorf("%s: %s is a second name of a feature: name the feature itself", f.path, n.Names[0])
+			}
+			return true
+		})
+	}
+}
+
+// isFeature reports whether e names a feature of internal/feature.
+func isFeature(e ast.Expr) bool {
+	s, ok := e.(*ast.SelectorExpr)
+	return ok && types.ExprString(s.X) == "feature" && s.Sel.Name != "Latest"
 }

@@ -20,9 +20,6 @@ const Source6 = `  - prefix: 2001:db8:67::/64
       - {duid: 00:03:00:01:02:67:00:00:00:09, address: 2001:db8:67::9, prefix: 2001:db8:1000:900::/56}
 `
 
-// level6 is the first feature level that supports IPv6.
-const level6 = feature.IPv6
-
 // DUID returns the DUID-LL of client n (RFC 9915 §11.4).
 func DUID(n uint8) []byte { return []byte{0, 3, 0, 1, 0x02, 0x67, 0, 0, 0, n} }
 
@@ -44,14 +41,15 @@ func (c *Cluster) AddIPv6() error {
 	))
 }
 
-// configureLater raises the feature level to at least level6, and applies a configuration that needs it.
+// configureLater raises the feature level to at least feature.IPv6, and applies a configuration that needs
+// that level.
 func (c *Cluster) configureLater(source string) error {
 	var commands []storage.Command
 	var level uint32
 	c.Read(func(v storage.View) {
-		level = max(v.Level(), level6)
+		level = max(v.Level(), feature.IPv6)
 		for _, n := range v.Nodes() {
-			n.Level = max(n.Level, level6)
+			n.Level = max(n.Level, feature.IPv6)
 			commands = append(commands, storage.PutNode{Node: n})
 		}
 	})
