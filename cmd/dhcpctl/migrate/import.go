@@ -244,7 +244,7 @@ func readISCLeases(name string, to *importer.Leases) error {
 		return err
 	}
 	defer f.Close() // The file is only read.
-	return isc.ReadLeasesFrom(name, f, to)
+	return isc.ReadLeases(name, f, to)
 }
 
 // lookup resolves a name on this host, and returns its addresses in sorted order.

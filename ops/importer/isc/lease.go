@@ -33,16 +33,12 @@ func startsRecord(line string) bool {
 }
 
 // ReadLeases adds the leases of a dhcpd lease file to those read earlier. The last record for an address
-// wins. Call Another between the two files of a failover pair.
+// wins. Call Another between the two files of a failover pair. Only one record of the file is in memory at a
+// time.
 //
 // It returns an *importer.SyntaxError if the input is not a lease file. A file that is truncated or contains
 // zero bytes, for example after a power failure, is read as far as possible.
-func ReadLeases(name string, src []byte, to *importer.Leases) error {
-	return ReadLeasesFrom(name, bytes.NewReader(src), to)
-}
-
-// ReadLeasesFrom is like ReadLeases, but holds only one record of the file in memory at a time.
-func ReadLeasesFrom(name string, from io.Reader, to *importer.Leases) error {
+func ReadLeases(name string, from io.Reader, to *importer.Leases) error {
 	six := leases6{to: to, order: binary.LittleEndian, of: make(map[string][]netip.Prefix)}
 	return eachRecord(name, from, func(r record) {
 		switch {

@@ -1,6 +1,7 @@
 package isc_test
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"os"
@@ -53,7 +54,7 @@ lease 192.0.2.5 { starts 4 yesterday; }
 
 func TestReadLeases(t *testing.T) {
 	in := new(importer.Leases)
-	if err := isc.ReadLeases("dhcpd.leases", []byte(leases), in); err != nil {
+	if err := isc.ReadLeases("dhcpd.leases", strings.NewReader(leases), in); err != nil {
 		t.Fatal(err)
 	}
 	const ten = 1774519200
@@ -88,7 +89,7 @@ func TestReadLeases_NoLeases(t *testing.T) {
 		"authoritative;": `f:1:1: "authoritative" is not a dhcpd lease: the leases are in /var/lib/dhcp/dhcpd.leases, ` +
 			"and for DHCPv6 in dhcpd6.leases",
 	} {
-		if err := isc.ReadLeases("f", []byte(src), new(importer.Leases)); err == nil || err.Error() != want {
+		if err := isc.ReadLeases("f", strings.NewReader(src), new(importer.Leases)); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", src, err, want)
 		}
 	}
@@ -102,7 +103,7 @@ func of(t *testing.T, files ...string) map[string]string {
 		if i > 0 {
 			in.Another(time.Date(2026, 12, 21, 3, 0, 0, 0, time.UTC).Unix())
 		}
-		if err := isc.ReadLeases(fmt.Sprintf("%d.leases", i+1), []byte(src), in); err != nil {
+		if err := isc.ReadLeases(fmt.Sprintf("%d.leases", i+1), strings.NewReader(src), in); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -158,7 +159,7 @@ func TestReadLeases_Forms(t *testing.T) {
 		"lease 10.67.1.5 { starts 4 2026/03/26 10:00:00; ends never; " +
 		"binding state active; hardware ethernet 02:67:00:00:00:05; }\n" +
 		"lease 10.67.1.1 {\n  starts 4 2026/03/26 10"
-	if err := isc.ReadLeases("dhcpd.leases", []byte(src), in); err != nil {
+	if err := isc.ReadLeases("dhcpd.leases", strings.NewReader(src), in); err != nil {
 		t.Fatal(err)
 	}
 	got := make(map[string]string)
@@ -274,7 +275,7 @@ ia-na "\011" { cltt 4 2026/03/26 10:00:00; }
 
 func TestReadLeases6(t *testing.T) {
 	in := new(importer.Leases)
-	if err := isc.ReadLeases("dhcpd6.leases", []byte(leases6), in); err != nil {
+	if err := isc.ReadLeases("dhcpd6.leases", strings.NewReader(leases6), in); err != nil {
 		t.Fatal(err)
 	}
 	const ten = 1774519200
@@ -330,7 +331,7 @@ func FuzzReadLeases(f *testing.F) {
 	f.Add(leases6)
 	f.Fuzz(func(t *testing.T, src string) {
 		in := new(importer.Leases)
-		if isc.ReadLeases("f", []byte(src), in) != nil {
+		if isc.ReadLeases("f", strings.NewReader(src), in) != nil {
 			return
 		}
 		for _, l := range in.All() {
@@ -347,12 +348,12 @@ type readFunc func([]byte) (int, error)
 func (f readFunc) Read(b []byte) (int, error) { return f(b) }
 
 // A lease file is converted while it is read, so that memory does not grow with superseded records.
-func TestReadLeasesFrom_Streams(t *testing.T) {
+func TestReadLeases_Streams(t *testing.T) {
 	const record = "lease 192.0.2.1 {\n  ends never;\n  binding state active;\n  hardware ethernet 02:67:00:00:00:01;\n}\n"
 	const records = 10_000
 	to, file, behind := new(importer.Leases), strings.NewReader(strings.Repeat(record, records)), 0
 	converted := func() int { return (to.Get(netip.MustParseAddr("192.0.2.1"), 0).Line + 4) / 5 }
-	err := isc.ReadLeasesFrom("f", readFunc(func(b []byte) (int, error) {
+	err := isc.ReadLeases("f", readFunc(func(b []byte) (int, error) {
 		behind = max(behind, records-file.Len()/len(record)-converted())
 		return file.Read(b)
 	}), to)
@@ -364,8 +365,10 @@ func TestReadLeasesFrom_Streams(t *testing.T) {
 // A lease that is longer than a lifetime can express keeps its start, and never ends.
 func TestReadLeases_Centuries(t *testing.T) {
 	var all importer.Leases
-	err := isc.ReadLeases("dhcpd.leases", []byte("lease 10.67.0.1 { starts 4 2026/01/01 00:00:00; "+
-		"ends 1 2300/01/01 00:00:00; binding state active; hardware ethernet 02:67:00:00:00:01; }"), &all)
+	err := isc.ReadLeases("dhcpd.leases", bytes.NewReader([]byte("lease 10.67.0.1 { starts 4 2026/01/01 00:00:00; "+
+		"ends 1 2300/01/01 00:00:00; binding state active; hardware ethernet 02:67:00:00:00:01; }")),
+		&all)
+
 	if err != nil {
 		t.Fatal(err)
 	}
