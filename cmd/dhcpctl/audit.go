@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"strings"
 
@@ -19,7 +18,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
-	"port67/internal/textfile"
+	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/access"
 	"port67/storage/lease"
@@ -272,13 +271,9 @@ func verifyInCluster(inv *invocation.Invocation, c *cobra.Command, file string, 
 
 // readRecords reads the audit records from an exported file.
 func readRecords(name string) ([]*adminv1.AuditRecord, error) {
-	b, err := os.ReadFile(name)
+	text, err := readtext.File(name) // PowerShell saves the output of ssh as UTF-16.
 	if err != nil {
 		return nil, err
-	}
-	text, err := textfile.Lenient(b) // PowerShell saves the output of ssh as UTF-16.
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	var records []*adminv1.AuditRecord
 	for line := range strings.Lines(text) {

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"unicode"
@@ -15,7 +14,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
-	"port67/internal/textfile"
+	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -161,19 +160,15 @@ func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 	if d.file == "" {
 		return nil
 	}
-	var file []byte
+	var text string
 	var err error
 	if d.file == "-" {
-		file, err = io.ReadAll(in)
+		text, err = readtext.Stream("standard input", in)
 	} else {
-		file, err = os.ReadFile(d.file)
+		text, err = readtext.File(d.file)
 	}
 	if err != nil {
-		return err
-	}
-	text, err := textfile.Lenient(file)
-	if err != nil {
-		return fmt.Errorf("packet %s: %w", d.file, err)
+		return fmt.Errorf("packet: %w", err)
 	}
 	digits := strings.Map(func(r rune) rune {
 		if r == ':' || r == '-' || unicode.IsSpace(r) {

@@ -14,7 +14,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
-	"port67/internal/textfile"
+	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -191,13 +191,9 @@ func readSecretFile(inv *invocation.Invocation, name string) (string, error) {
 		defer f.Close()
 		from = f
 	}
-	file, err := io.ReadAll(io.LimitReader(from, secretFileMax))
+	text, err := readtext.Stream(name, io.LimitReader(from, secretFileMax))
 	if err != nil {
 		return "", err
-	}
-	text, err := textfile.Lenient(file)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", name, err)
 	}
 	text = strings.TrimSpace(text)
 	if text == "" {

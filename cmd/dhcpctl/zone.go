@@ -13,7 +13,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
-	"port67/internal/textfile"
+	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -164,13 +164,9 @@ func readZoneKey(inv *invocation.Invocation, c *cobra.Command, name string,
 		return "", nil, cli.Usagef(c, "%s: give the file with the key: %s %s < FILE", c.CommandPath(),
 			c.CommandPath(), name)
 	}
-	src, err := io.ReadAll(io.LimitReader(inv.In, zoneKeyLenMax))
+	text, err := readtext.Stream("standard input", io.LimitReader(inv.In, zoneKeyLenMax))
 	if err != nil {
 		return "", nil, err
-	}
-	text, err := textfile.Lenient(src)
-	if err != nil {
-		return "", nil, fmt.Errorf("standard input: %w", err)
 	}
 	return parseZoneKey(text, name)
 }

@@ -23,6 +23,7 @@ import (
 	"port67/cluster/logcodec"
 	"port67/cmd/internal/cli"
 	"port67/cmd/port67d/node"
+	"port67/internal/readtext"
 	"port67/internal/shellquote"
 	"port67/internal/textfile"
 	"port67/server/boot/bootserver"
@@ -218,12 +219,9 @@ func join(ctx context.Context, s node.Settings, addr, token string) error {
 // token, the token is the first word and the join address is the last.
 func readToken(flag string, in io.Reader) (token, addr string, err error) {
 	if flag == "-" {
-		b, err := io.ReadAll(io.LimitReader(in, 8192))
+		flag, err = readtext.Stream("token from standard input", io.LimitReader(in, 8192))
 		if err != nil {
-			return "", "", fmt.Errorf("token from standard input: %w", err)
-		}
-		if flag, err = textfile.Lenient(b); err != nil {
-			return "", "", fmt.Errorf("token from standard input: %w", err)
+			return "", "", err
 		}
 	}
 	words := strings.Fields(flag)

@@ -7,10 +7,9 @@ import (
 	"crypto/sha256"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"strings"
 
-	"port67/internal/textfile"
+	"port67/internal/readtext"
 )
 
 // NodeServerName is the TLS server name with which dhcpctl and package client of every release ask for the
@@ -38,13 +37,6 @@ func Fingerprint(cert []byte) string {
 
 // ReadFile returns the PEM text of a certificate or key file, even if an editor has saved it as UTF-16.
 func ReadFile(name string) ([]byte, error) {
-	b, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	text, err := textfile.Lenient(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return []byte(text), nil
+	text, err := readtext.File(name)
+	return []byte(text), err
 }

@@ -17,7 +17,7 @@ import (
 	"filippo.io/age"
 
 	"port67/internal/feature"
-	"port67/internal/textfile"
+	"port67/internal/readtext"
 	"port67/storage"
 )
 
@@ -201,13 +201,9 @@ type Keys struct{ Identity, Passphrase string }
 // unlock returns the identities for keys.
 func (a *Archive) unlock(keys Keys) ([]age.Identity, error) {
 	if keys.Identity != "" {
-		b, err := os.ReadFile(keys.Identity)
+		text, err := readtext.File(keys.Identity)
 		if err != nil {
 			return nil, fmt.Errorf("identity: %w", err)
-		}
-		text, err := textfile.Lenient(b)
-		if err != nil {
-			return nil, fmt.Errorf("identity %s: %w", keys.Identity, err)
 		}
 		ids, err := age.ParseIdentities(strings.NewReader(text))
 		if err != nil {

@@ -1,6 +1,7 @@
 package forecasts
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -290,7 +291,7 @@ func (sc *Score) Move(seed uint64, start func(conf, names string) Old) error {
 func optionsOf(conf string, file []byte, now time.Time) (rehearse.Options, error) {
 	var leases importer.Leases
 	in, err := isc.Import("dhcpd.conf", []byte(conf), nil, classify.Accept)
-	if err = errors.Join(err, isc.ReadLeases("dhcpd.leases", file, &leases)); err != nil {
+	if err = errors.Join(err, isc.ReadLeases("dhcpd.leases", bytes.NewReader(file), &leases)); err != nil {
 		return rehearse.Options{}, err
 	}
 	o := rehearse.Options{Imported: in.Config, Leases: leases.All(), Now: now, TellsRemainder: true}
@@ -313,7 +314,7 @@ func forecastMove(o rehearse.Options, captured []capture.Datagram) (*rehearse.Re
 // take imports a lease file of ISC dhcpd. Leases outside of all subnets are refused.
 func (n *node) take(file []byte) error {
 	var leases importer.Leases
-	err := isc.ReadLeases("dhcpd.leases", file, &leases)
+	err := isc.ReadLeases("dhcpd.leases", bytes.NewReader(file), &leases)
 	for _, l := range leases.All() {
 		n.Apply(storage.TakeLease{
 			Client: storage.Client{Key: l.Key(), HType: 1, CHAddr: string(l.CHAddr), RelayInfo: string(l.RelayInfo)},

@@ -29,6 +29,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/certs"
+	"port67/internal/readtext"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -132,12 +133,12 @@ func (l *Link) At(server string) *Link {
 }
 
 // bearer reads the token that is sent with each call.
-type bearer func() ([]byte, error)
+type bearer func() (string, error)
 
 // newBearer returns the bearer for a file. A regular file is read for each call, because its token may be
 // replaced while a command runs. A pipe can be read only once.
 func newBearer(file string) bearer {
-	read := func() ([]byte, error) { return os.ReadFile(file) }
+	read := func() (string, error) { return readtext.File(file) }
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
 		return sync.OnceValues(read)
 	}
@@ -146,11 +147,7 @@ func newBearer(file string) bearer {
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.
 func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	file, err := b()
-	if err != nil {
-		return nil, status.Errorf(codes.Unauthenticated, "token: %v", err)
-	}
-	token, err := textfile.Lenient(file)
+	token, err := b()
 	if err != nil {
 		return nil, status.Errorf(codes.Unauthenticated, "token: %v", err)
 	}

@@ -14,7 +14,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -24,6 +23,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"port67/internal/readtext"
 	"port67/internal/ssocallback"
 	"port67/internal/textfile"
 )
@@ -285,15 +285,8 @@ func (p *Provider) oauthConfig(ctx context.Context) (*oauth2.Config, *oidc.Provi
 
 // Secret reads the client's secret from its file.
 func (o *Options) Secret() (string, error) {
-	file, err := os.ReadFile(o.SecretFile)
-	if err != nil {
-		return "", err
-	}
-	secret, err := textfile.Lenient(file)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", o.SecretFile, err)
-	}
-	return textfile.Trim(secret), nil
+	secret, err := readtext.File(o.SecretFile)
+	return textfile.Trim(secret), err
 }
 
 // exchange exchanges a code for an ID token and returns its claims. The token must be signed by the provider,
