@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -194,9 +195,16 @@ func (n *keyNode) create(t *testing.T, args ...string) {
 	}
 }
 
-// runProcess starts port67d run with the node file.
+// runProcess starts port67d run with the node file. A node that serves clients pings, so it may start only in
+// a network namespace that has nothing but loopback.
 func (n *keyNode) runProcess(t *testing.T, environ ...string) {
 	t.Helper()
+	links, err := net.Interfaces()
+	must(t, err)
+	leadsOut := func(l net.Interface) bool { return l.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }
+	if n.role != witness && slices.ContainsFunc(links, leadsOut) {
+		t.Fatalf("the node could ping through the interfaces %v", links)
+	}
 	cmd := exec.CommandContext(t.Context(), "port67d", "run", "--node", n.path("node.yaml"))
 	cmd.Env = append(os.Environ(), environ...)
 	cmd.Stderr = n.openLog(t)
