@@ -13,6 +13,14 @@ var carried = []carriedBehavior{
 		setting: func(s *config.Settings) **bool { return &s.Probe.ICMP }, value: true,
 	},
 	{
+		behavior: behavior{ // Kea needs a hook library, and Windows makes no attempts by default.
+			subject: "pings", of: []Server{Kea, Windows}, matters: hasIPv4Pool,
+			why:  "probe.icmp was turned off, because SERVER does not ping an address before offering it",
+			todo: "to protect addresses that were set by hand, and to separate cloned machines, delete probe",
+		},
+		setting: func(s *config.Settings) **bool { return &s.Probe.ICMP }, value: false,
+	},
+	{
 		behavior: behavior{ // echo-client-id in dhcpd.conf(5); V4-054 in conformance.md
 			subject: "option 61", of: []Server{ISC, Dnsmasq}, matters: isIPv4, minor: true,
 			why: "echo-client-id was turned off, because SERVER does not return the client identifier",

@@ -35,6 +35,9 @@ func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error)
 	t.out.Set("authoritative", importer.NewTruth(whole, true))
 	t.out.Set("match-client-id", importer.NewTruth(whole, true))
 	t.lifetime(t.out, whole, 8*86400)
+	if attempts := root.get("ConflictDetectionAttempts"); attempts.text != "" && attempts.text != "0" {
+		t.out.Set("ping-check", importer.NewTruth(attempts.Place, true))
+	}
 	for _, d := range root.all("OptionDefinitions", "OptionDefinition") {
 		t.definition(d)
 	}

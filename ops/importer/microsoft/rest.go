@@ -32,7 +32,7 @@ var (
 	rootParts = map[string]elementResult{
 		"Classes": {}, "OptionDefinitions": {}, "OptionValues": {}, "Policies": {}, "Scopes": {}, "Filters": {},
 		"ActivatePolicies": {}, "NapEnabled": {}, "NpsUnreachableAction": {}, "SuperScopes": {},
-		"ConflictDetectionAttempts": aside("this is configured differently here", "set probe: {icmp: on}"),
+		"ConflictDetectionAttempts": {},
 		"DnsSettings":               aside(noDNS, toNames), "DnsSetting": aside(noDNS, toNames),
 		"MulticastScopes": {why: "multicast scopes (RFC 2730) are not supported"},
 		"Failover":        aside("failover is not needed: every node of the cluster serves all clients", ""),
