@@ -61,6 +61,9 @@ func (s *State) decline(c Decline) Result {
 	case own && l.Status != lease.Declined && s.overtaken(&l, c.Heard, c.Knew):
 		return refuse(NotHolder, takenAgain)
 	case own && l.Status == lease.Bound:
+		if running, ok := s.runningCard(&l, &c); ok {
+			return s.yield(l, running, &c)
+		}
 	case own && held && l.Status == lease.Offered:
 	case c.Held && !held && s.mayHold(c.Addr):
 		l = lease.Lease{

@@ -9,9 +9,9 @@ import (
 	"port67/storage/lease"
 )
 
-// addressesPerClient is the maximum number of addresses that one client may hold on one link. A client holds
-// several if it switched to another address, or if two devices share one identifier. None of the addresses
-// is freed early, because a device may still be using it.
+// addressesPerClient is the maximum number of addresses that one card of a client may hold on one link. A
+// client holds several if it switched to another address. None of the addresses is freed early, because a
+// device may still be using it.
 const addressesPerClient = 3
 
 // LeaseTimeMin is the shortest lease time worth giving to a client whose booking is not raised, either
@@ -276,12 +276,14 @@ func (c *linkClient) crowded(e entitlement, leases []lease.Lease) bool {
 	n := 0
 	for i := range leases {
 		l := &leases[i]
-		if l.FreeFrom() > c.s.clock && (l.Status == lease.Bound || l.Status == lease.Released) {
+		if l.FreeFrom() > c.s.clock && (l.Status == lease.Bound || l.Status == lease.Released) &&
+			!c.onOtherCard(l) {
 			n++
 		}
 	}
 	// The node that made the offer may have known of fewer leases.
-	return n >= addressesPerClient || c.tooManyIAs() || c.outOfService(leases) >= 2*declinedMost
+	return n >= addressesPerClient || c.tooManyIAs() || c.tooManyClones(leases) ||
+		c.outOfService(leases) >= 2*declinedMost
 }
 
 // latestAddress returns the most recent address in a client's leases, or the zero Addr if it had none.

@@ -45,7 +45,7 @@ func (s *State) suitableIA(c Client, link string, wish netip.Addr, bits uint8, o
 // client, so that its REQUEST for the offer would be refused. Such a client needs a new address only if
 // another device uses its own.
 func (c *linkClient) wouldCrowd(a netip.Addr) bool {
-	if len(c.leases()) == 0 && !c.tooManyIAs() { // Most clients that ask are new.
+	if len(c.leases()) == 0 && !c.clone && !c.tooManyIAs() { // Most clients that ask are new.
 		return false
 	}
 	sub, _ := c.subnet(a)
@@ -157,9 +157,9 @@ func (c *linkClient) freeIn(pool *config.CompiledPool, owned *lease.BucketSet, t
 	return netip.Addr{}, false
 }
 
-// own returns a current or past address of the client on the link that it may still have. It prefers bound to
-// offered to past addresses, and then the most recently used. An address that any client could get by now is
-// skipped if it is in taken.
+// own returns a current or past address of the client on the link that it may still have. It prefers those of
+// the client's card, then bound to offered to past addresses, and then the most recently used. An address
+// that any client could get by now is skipped if it is in taken.
 func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bool) {
 	var candidates []lease.Lease
 	for _, l := range held {
@@ -185,6 +185,7 @@ func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bo
 	now := c.s.clock
 	return slices.MinFunc(candidates, func(a, b lease.Lease) int {
 		return cmp.Or(
+			cmp.Compare(c.cardRank(&a), c.cardRank(&b)),
 			cmp.Compare(preference(a.StatusAt(now)), preference(b.StatusAt(now))),
 			cmp.Compare(c.otherName(&a), c.otherName(&b)),
 			cmp.Compare(b.Last, a.Last),

@@ -47,6 +47,9 @@ type Client struct {
 	Varies   bool
 	Unnamed  bool // the client wants no name in the DNS (RFC 4702 §2.1)
 	Succeeds bool // an IA that may replace the earlier IAs of its network card (level 4)
+	// Clone is set if another card that has the client's Key has answered a ping. The leases of other cards are
+	// then not the client's (level 11).
+	Clone bool
 }
 
 // NoLink in a Bind stands for a link that is not in the configuration. No link can have this name.
@@ -127,6 +130,8 @@ type (
 		HType       uint8 // HType and CHAddr are as in Client
 		CHAddr      string
 		Heard, Knew lease.Instant // as in Release
+		// ByOperator is set if an operator takes the address from every card that has had it (level 11).
+		ByOperator bool
 	}
 
 	// Conflict takes an address out of service because a node that was about to offer it found it in use

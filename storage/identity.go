@@ -29,6 +29,7 @@ type linkClient struct {
 	given              []netip.Addr // addresses that other IAs of its machine get at the same time
 	varies             bool         // it sends its identifier in only some messages
 	succeeds           bool         // see Client.Succeeds
+	clone              bool         // see Client.Clone
 	bootp              bool         // a BOOTP client
 	usualID            lease.Key    // for BOOTP: its Key in DHCP, if it sends the usual identifier
 	shown              config.ClientIdentity
@@ -92,6 +93,7 @@ func (s *State) clientAt(c *Client, link *config.Link, relayInfo string, classes
 	out := linkClient{
 		s: s, link: link, key: c.Key, htype: c.HType, chaddr: c.CHAddr, relayed: c.RelayInfo, relayInfo: relayInfo,
 		varies: c.Varies, ia: c.Key.IsIA(), router: c.Key.IsForPrefixes(), succeeds: c.Succeeds,
+		clone: c.Clone,
 	}
 	if c.CHAddr != "" {
 		out.hardware = lease.HardwareKey(c.HType, []byte(c.CHAddr))
@@ -135,7 +137,7 @@ func (c *linkClient) reservedClass() string {
 // replaced the holder. sub is nil if the subnet was removed. Where clients are matched by hardware address,
 // that address either decides alone or must also be equal, except for a replacement at a place.
 func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	if c.isOtherCard(sub, l) {
+	if c.isOtherCard(sub, l) || c.leavesToOtherCard(l) {
 		return false
 	}
 	if c.ia {

@@ -101,6 +101,9 @@ var commandLevels = []levelRow{
 	when(feature.Dates, "a renewal that is only recorded", func(c Extend) bool { return c.OnlyEvent }),
 
 	when(feature.NameClaims, "a claim to a name", func(c Extend) bool { return c.Booted != 0 }),
+
+	whenClient(feature.Cards, "a clone", func(c Client) bool { return c.Clone }),
+	when(feature.Cards, "a quarantine for all cards", func(c Decline) bool { return c.ByOperator }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

@@ -16,6 +16,7 @@
 //	choose.go               the choice of an address for a client
 //	booking.go quota.go     the length of a booking; limits on the number of leases
 //	terms.go machines.go    firm and revocable leases; proof that two machines use one address
+//	cards.go                one client on several network cards
 //	olddevice.go            the lease of a device whose reserved address has passed to another device
 //	pinned.go               reservations that are served without a quorum; the waits after them
 //	pinnedclients.go        the identities that get such a reservation

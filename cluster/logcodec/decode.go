@@ -122,7 +122,7 @@ func (d *decoder) clientCommand(m *raftlogv1.Command) storage.Command {
 		c := k.Decline
 		d.check("Decline", c)
 		return storage.Decline{
-			Addr: d.addr(c.Addr), Key: lease.Key(c.Key), Held: c.Held,
+			Addr: d.addr(c.Addr), Key: lease.Key(c.Key), Held: c.Held, ByOperator: c.ByOperator,
 			HType: d.octet("htype", c.Htype), CHAddr: string(c.Chaddr),
 			Heard: lease.Instant(c.Heard), Knew: lease.Instant(c.Knew),
 		}
@@ -330,6 +330,7 @@ func (d *decoder) client(m *raftlogv1.Client) storage.Client {
 		Key: lease.Key(m.Key), HType: d.octet("htype", m.Htype), CHAddr: string(m.Chaddr),
 		Hostname: string(m.Hostname), Classes: words(m.Classes), RelayInfo: string(m.RelayInfo),
 		Firmware: m.Firmware, XID: m.Xid, Varies: m.Varies, Unnamed: m.Unnamed, Succeeds: m.Succeeds,
+		Clone: m.Clone,
 	}
 }
 

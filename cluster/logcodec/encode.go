@@ -67,7 +67,7 @@ func (e *encoder) clientCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 	case storage.Decline:
 		m.Kind = &raftlogv1.Command_Decline{Decline: &raftlogv1.Decline{
-			Addr: e.addr(c.Addr), Key: []byte(c.Key), Held: c.Held,
+			Addr: e.addr(c.Addr), Key: []byte(c.Key), Held: c.Held, ByOperator: c.ByOperator,
 			Htype: uint32(c.HType), Chaddr: []byte(c.CHAddr), Heard: int64(c.Heard), Knew: int64(c.Knew),
 		}}
 	case storage.Conflict:
@@ -328,7 +328,7 @@ func client(c storage.Client) *raftlogv1.Client {
 	return &raftlogv1.Client{
 		Key: []byte(c.Key), Htype: uint32(c.HType), Chaddr: []byte(c.CHAddr), Hostname: []byte(c.Hostname),
 		Classes: list(c.Classes), RelayInfo: []byte(c.RelayInfo), Firmware: c.Firmware,
-		Xid: c.XID, Varies: c.Varies, Unnamed: c.Unnamed, Succeeds: c.Succeeds,
+		Xid: c.XID, Varies: c.Varies, Unnamed: c.Unnamed, Succeeds: c.Succeeds, Clone: c.Clone,
 	}
 }
 

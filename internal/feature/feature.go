@@ -171,3 +171,10 @@ const (
 	// SentNames allows client-fqdn in always-send6.
 	SentNames = 10
 )
+
+// Level 11.
+const (
+	// Cards prefers and counts the leases of one client by network card, lets a clone get an address of its own,
+	// and keeps a lease for the running card if another card declines it.
+	Cards = 11
+)

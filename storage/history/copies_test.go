@@ -85,3 +85,16 @@ func TestAppend_CopiesOfAMessage(t *testing.T) {
 		}
 	}
 }
+
+// If a second card declines an address, the last event shows that the first card still has it.
+func TestAppend_DeclineOfASecondCard(t *testing.T) {
+	bind := func(card string) storage.Command {
+		client := storage.Client{Key: laptop.Client, HType: 1, CHAddr: card}
+		return storage.Bind{Client: client, Addr: laptop.Addr, Mode: storage.Selecting}
+	}
+	decline := storage.Decline{Addr: laptop.Addr, Key: laptop.Client, HType: 1, CHAddr: "second"}
+	got := kindsOf(t, storage.Level, bind("first."), bind("second"), decline)
+	if want := []EventKind{Bound, Bound, Declined, Bound}; !slices.Equal(got, want) {
+		t.Errorf("got the events %v, want %v", got, want)
+	}
+}

@@ -110,7 +110,10 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 				body = appendEvent(body, Released, l, 0, c.Author)
 			}
 		case storage.Decline:
-			if fresh {
+			if len(r.Left) > 0 { // Another card keeps the lease.
+				body = appendEvent(body, Declined, &r.Left[0], 0, "")
+				body = appendEvent(body, Bound, l, r.AckedTime, "")
+			} else if fresh {
 				body = appendEvent(body, Declined, l, 0, authorOf(e.Commands[i]))
 			}
 		case storage.Conflict:

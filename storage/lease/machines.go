@@ -3,6 +3,7 @@ package lease
 import (
 	"iter"
 	"net/netip"
+	"slices"
 
 	"port67/storage/internal/tree"
 )
@@ -48,6 +49,17 @@ func (m Machines) With(first Machine) Machines {
 	for one := range m.All() {
 		if one != first && n < machinesMax {
 			b, n = appendText(appendText(b, one.Client), one.CHAddr), n+1
+		}
+	}
+	return Machines(b)
+}
+
+// WithoutCards returns the machines of m that have none of these hardware addresses.
+func (m Machines) WithoutCards(cards ...string) Machines {
+	var b []byte
+	for one := range m.All() {
+		if !slices.Contains(cards, one.CHAddr) {
+			b = appendText(appendText(b, one.Client), one.CHAddr)
 		}
 	}
 	return Machines(b)

@@ -916,6 +916,7 @@ type Client struct {
 	Varies        bool                   `protobuf:"varint,9,opt,name=varies,proto3" json:"varies,omitempty"`
 	Unnamed       bool                   `protobuf:"varint,10,opt,name=unnamed,proto3" json:"unnamed,omitempty"`
 	Succeeds      bool                   `protobuf:"varint,11,opt,name=succeeds,proto3" json:"succeeds,omitempty"`
+	Clone         bool                   `protobuf:"varint,12,opt,name=clone,proto3" json:"clone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1023,6 +1024,13 @@ func (x *Client) GetUnnamed() bool {
 func (x *Client) GetSucceeds() bool {
 	if x != nil {
 		return x.Succeeds
+	}
+	return false
+}
+
+func (x *Client) GetClone() bool {
+	if x != nil {
+		return x.Clone
 	}
 	return false
 }
@@ -1388,6 +1396,7 @@ type Decline struct {
 	Chaddr        []byte                 `protobuf:"bytes,5,opt,name=chaddr,proto3" json:"chaddr,omitempty"`
 	Heard         int64                  `protobuf:"varint,6,opt,name=heard,proto3" json:"heard,omitempty"`
 	Knew          int64                  `protobuf:"varint,7,opt,name=knew,proto3" json:"knew,omitempty"`
+	ByOperator    bool                   `protobuf:"varint,8,opt,name=by_operator,json=byOperator,proto3" json:"by_operator,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1469,6 +1478,13 @@ func (x *Decline) GetKnew() int64 {
 		return x.Knew
 	}
 	return 0
+}
+
+func (x *Decline) GetByOperator() bool {
+	if x != nil {
+		return x.ByOperator
+	}
+	return false
 }
 
 type Conflict struct {
@@ -5137,7 +5153,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"noteSource\x12D\n" +
 	"\fpause_source\x18\xb5\x01 \x01(\v2\x1e.port67.raftlog.v1.PauseSourceH\x00R\vpauseSource\x12H\n" +
 	"\x0eput_source_key\x18\xb6\x01 \x01(\v2\x1f.port67.raftlog.v1.PutSourceKeyH\x00R\fputSourceKeyB\x06\n" +
-	"\x04kind\"\x99\x02\n" +
+	"\x04kind\"\xaf\x02\n" +
 	"\x06Client\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05htype\x18\x02 \x01(\rR\x05htype\x12\x16\n" +
@@ -5151,7 +5167,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06varies\x18\t \x01(\bR\x06varies\x12\x18\n" +
 	"\aunnamed\x18\n" +
 	" \x01(\bR\aunnamed\x12\x1a\n" +
-	"\bsucceeds\x18\v \x01(\bR\bsucceeds\"x\n" +
+	"\bsucceeds\x18\v \x01(\bR\bsucceeds\x12\x14\n" +
+	"\x05clone\x18\f \x01(\bR\x05clone\"x\n" +
 	"\x05Offer\x121\n" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
@@ -5186,7 +5203,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06chaddr\x18\x04 \x01(\fR\x06chaddr\x12\x10\n" +
 	"\x03xid\x18\x05 \x01(\rR\x03xid\x12\x14\n" +
 	"\x05heard\x18\x06 \x01(\x03R\x05heard\x12\x12\n" +
-	"\x04knew\x18\a \x01(\x03R\x04knew\"\x9b\x01\n" +
+	"\x04knew\x18\a \x01(\x03R\x04knew\"\xbc\x01\n" +
 	"\aDecline\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
@@ -5194,7 +5211,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x05htype\x18\x04 \x01(\rR\x05htype\x12\x16\n" +
 	"\x06chaddr\x18\x05 \x01(\fR\x06chaddr\x12\x14\n" +
 	"\x05heard\x18\x06 \x01(\x03R\x05heard\x12\x12\n" +
-	"\x04knew\x18\a \x01(\x03R\x04knew\"6\n" +
+	"\x04knew\x18\a \x01(\x03R\x04knew\x12\x1f\n" +
+	"\vby_operator\x18\b \x01(\bR\n" +
+	"byOperator\"6\n" +
 	"\bConflict\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06chaddr\x18\x02 \x01(\fR\x06chaddr\"\x06\n" +

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/storage"
@@ -298,7 +299,9 @@ func (s *Service) QuarantineLease(ctx context.Context, req *adminv1.QuarantineLe
 			return
 		}
 		if command = (storage.Conflict{Addr: a}); l.Status == lease.Bound {
-			command = storage.Decline{Addr: a, Key: l.Client, HType: l.HType, CHAddr: l.CHAddr}
+			command = storage.Decline{
+				Addr: a, Key: l.Client, HType: l.HType, CHAddr: l.CHAddr, ByOperator: v.Level() >= feature.Cards,
+			}
 		}
 		outlook = v.Outlook(command)
 	})

@@ -1,0 +1,99 @@
+package storage
+
+import (
+	"net/netip"
+	"slices"
+
+	"port67/internal/feature"
+	"port67/storage/lease"
+	"port67/storage/reservation/pinned"
+)
+
+// One client can show several network cards: a machine whose card changes, or several machines with one
+// identifier or one reservation. Messages cannot tell these apart, so a lease follows its client to any card,
+// unless the network has shown that the earlier card still uses the address (design/clients.md#clones).
+
+// clonesMax is the maximum number of addresses that the cards of one identifier may hold together. Each
+// message of such a card reads all these leases.
+const clonesMax = 4096
+
+// onOtherCard reports whether l, the lease of an address, was last granted to another card than the client's.
+func (c *linkClient) onOtherCard(l *lease.Lease) bool {
+	return pinned.CardsDiffer(l.CHAddr, c.chaddr) && !c.router && !c.s.before(feature.Cards)
+}
+
+// leavesToOtherCard reports whether l is not the client's, whatever their identifiers, because the card of l
+// is known to run: it has answered a ping, or the client has recently declined its address.
+func (c *linkClient) leavesToOtherCard(l *lease.Lease) bool {
+	return c.onOtherCard(l) && (c.clone || c.cardHasDeclined(l.Addr))
+}
+
+// cardHasDeclined reports whether the client's card has declined a within doubtFor.
+func (c *linkClient) cardHasDeclined(a netip.Addr) bool {
+	for _, d := range slices.Backward(c.s.declines) {
+		if d.at.Add(doubtFor) <= c.s.clock {
+			break
+		}
+		if d.addr == a && d.key == c.hardware {
+			return true
+		}
+	}
+	return false
+}
+
+// cardRank ranks the leases of one client by card. The lowest value is preferred.
+func (c *linkClient) cardRank(l *lease.Lease) int {
+	if c.onOtherCard(l) {
+		return 1
+	}
+	return 0
+}
+
+// tooManyClones reports whether the client's identifier has reached clonesMax. leases are the client's leases
+// on the link.
+func (c *linkClient) tooManyClones(leases []lease.Lease) bool {
+	if c.clone { // leases lacks those of the other cards.
+		leases = c.s.leases.ByClient(c.key)
+	}
+	n := 0
+	for i := range leases {
+		if leases[i].FreeFrom() > c.s.clock && c.onOtherCard(&leases[i]) {
+			n++
+		}
+	}
+	return n >= clonesMax
+}
+
+// runningCard returns the machine whose address the sender of c has probably found in use: the latest machine
+// with another card that has had the booking of l.
+func (s *State) runningCard(l *lease.Lease, c *Decline) (lease.Machine, bool) {
+	if s.before(feature.Cards) || c.ByOperator || l.Booked <= s.clock {
+		return lease.Machine{}, false
+	}
+	for m := range l.Earlier.With(l.Machine()).All() {
+		if pinned.CardsDiffer(m.CHAddr, c.CHAddr) {
+			return m, true
+		}
+	}
+	return lease.Machine{}, false
+}
+
+// yield leaves l to the machine running, because the card that sent c has declined the address. The address
+// stays in service, and the declining card is another client for it during doubtFor.
+func (s *State) yield(l lease.Lease, running lease.Machine, c *Decline) Result {
+	defer s.keepHolder(c.Addr)()
+	s.noteDecline(c.Addr, lease.HardwareKey(c.HType, []byte(c.CHAddr)))
+	declined := l
+	declined.Client = c.Key
+	declined.CHAddr = c.CHAddr
+	declined.Status = lease.Declined
+
+	l.Earlier = l.Earlier.WithoutCards(running.CHAddr, c.CHAddr)
+	if l.Earlier == "" {
+		l.SharedUntil = 0
+	}
+	l.Client = running.Client
+	l.CHAddr = running.CHAddr
+	s.leases.Put(l)
+	return Result{Lease: l, AckedTime: l.Remaining(s.clock), Known: true, Left: []lease.Lease{declined}}
+}

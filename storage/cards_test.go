@@ -1,0 +1,121 @@
+package storage
+
+import (
+	"net/netip"
+	"testing"
+
+	"port67/internal/feature"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// withCard returns c with the hardware address of client n.
+func withCard(c Client, n byte) Client {
+	c.HType = 1
+	c.CHAddr = client(n).CHAddr
+	return c
+}
+
+func clonedCard(n byte) Client { return withCard(Client{Key: lease.ClientIDKey([]byte("\xfftwin"))}, n) }
+
+func declineOf(c Client, a netip.Addr) Decline {
+	return Decline{Addr: a, Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}
+}
+
+// A second card gets the address of a running card, and declines it. The running card keeps the address, and
+// the second card gets another.
+func TestDecline_RunningCardKeepsItsAddress(t *testing.T) {
+	laptop := func(c *config.Config) {
+		c.Subnets[0].Reservations = []config.Reservation{{
+			Hardware: [][]byte{[]byte(client(1).CHAddr), []byte(client(2).CHAddr)}, Address: addr("10.67.0.99"),
+		}}
+	}
+	for _, c := range []struct {
+		name            string
+		w               *world
+		link            string
+		running, second Client
+	}{
+		{"a clone", newWorld(t, office()), link, clonedCard(1), clonedCard(2)},
+		{"two cards of a reservation", newWorld(t, office(laptop)), link, client(1), client(2)},
+		{"a clone in DHCPv6", new6(t, hosts("2001:db8:67::/64")), floor, withCard(host(1), 1), withCard(host(1), 2)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := c.w
+			w.t = t
+			boot := func(who Client) netip.Addr {
+				return w.must(Bind{Client: who, Link: c.link, Mode: Rapid}).Lease.Addr
+			}
+			a := boot(c.running)
+			if got := boot(c.second); got != a {
+				t.Fatalf("the second card gets %v, want %v", got, a)
+			}
+			w.must(declineOf(c.second, a))
+			b := boot(c.second)
+			if b == a {
+				t.Errorf("the second card gets the declined address %v again", a)
+			}
+			renewed := w.must(Bind{Client: c.running, Link: c.link, Addr: a, Mode: Rebinding})
+			if _, shared := renewed.Lease.Rival(w.view().Clock()); shared {
+				t.Errorf("the lease says that two machines use %v", a)
+			}
+			w.must(Bind{Client: c.second, Link: c.link, Addr: b, Mode: Rebinding})
+			w.after(doubtFor, Tick{})
+			if got := boot(c.running); got != a {
+				t.Errorf("the first card restarts and gets %v, want %v", got, a)
+			}
+		})
+	}
+}
+
+// The address goes out of service if no other card has had the booking, or if an operator says so.
+func TestDecline_OtherwiseQuarantines(t *testing.T) {
+	a := addr("10.67.0.10")
+	byOperator := declineOf(clonedCard(2), a)
+	byOperator.ByOperator = true
+	for _, c := range []struct {
+		name     string
+		level    uint32
+		first    Client
+		declines []Decline
+	}{
+		{"one card", Level, clonedCard(2), []Decline{declineOf(clonedCard(2), a)}},
+		{"both cards decline", Level, clonedCard(1), []Decline{declineOf(clonedCard(2), a), declineOf(clonedCard(1), a)}},
+		{"an operator", Level, clonedCard(1), []Decline{byOperator}},
+		{"before the feature", feature.Cards - 1, clonedCard(1), []Decline{declineOf(clonedCard(2), a)}},
+	} {
+		w := newWorldAt(t, c.level, office())
+		w.must(Bind{Client: c.first, Link: link, Addr: a, Mode: Selecting})
+		w.must(Bind{Client: clonedCard(2), Link: link, Addr: a, Mode: Selecting})
+		for _, d := range c.declines {
+			w.must(d)
+		}
+		if got := w.lease("10.67.0.10").Status; got != lease.Declined {
+			t.Errorf("%s: the status is %v, want declined", c.name, got)
+		}
+	}
+}
+
+// The cards of one identifier get at most clonesMax addresses. No address is offered that would be refused.
+func TestClones_Limit(t *testing.T) {
+	w := newWorld(t, &config.Config{Subnets: []config.Subnet{{
+		Prefix: netip.MustParsePrefix("10.67.0.0/16"), Pools: []config.Pool{{Range: span("10.67.1.1", "10.67.40.0")}},
+	}}})
+	a := addr("10.67.1.1")
+	l := w.must(Bind{Client: clonedCard(1), Addr: a, Mode: Selecting}).Lease
+	clone := clonedCard(2)
+	clone.Clone = true
+	for n := 1; n < clonesMax; n++ {
+		if n == clonesMax-1 {
+			if _, r := w.view().Suitable(clone, "10.67.0.0/16", netip.Addr{}, nil, nil); r != Granted {
+				t.Errorf("below the limit: got %v, want an address", r)
+			}
+		}
+		l.Addr = l.Addr.Next()
+		w.s.leases.Put(l)
+	}
+	if _, r := w.view().Suitable(clone, "10.67.0.0/16", netip.Addr{}, nil, nil); r != OverLimit {
+		t.Errorf("at the limit: got %v, want %v", r, OverLimit)
+	}
+	w.want(TooMany, Bind{Client: clonedCard(2), Addr: l.Addr.Next(), Mode: Selecting})
+}
