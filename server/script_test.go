@@ -109,6 +109,7 @@ type scene struct {
 	sentTo   dhcp.Dest
 
 	squatters map[netip.Addr]string // the device that answers probes for an address: hardware address in hex, or "router"
+	proxy     string                // the card that answers ARP, but no ping, for all other addresses
 	mute      bool                  // probing is impossible
 	answered  bool                  // one of these answered while the last message was served
 
@@ -321,7 +322,12 @@ func (s *scene) Probe(_ context.Context, targets []dhcp4.Probe) ([]ProbeAnswer, 
 		who, inUse := s.squatters[p.Addr]
 		s.answered = s.answered || inUse
 		hardware, _ := hex.DecodeString(who)
-		answers = append(answers, ProbeAnswer{Asked: true, InUse: inUse, Hardware: string(hardware), By: "arp"})
+		answer := ProbeAnswer{Asked: true, InUse: inUse, Hardware: string(hardware), By: "arp"}
+		if !inUse && p.ARP && s.proxy != "" {
+			s.answered = true
+			answer = ProbeAnswer{Asked: true, InUse: true, Hardware: s.proxy, By: "arp", Unconfirmed: p.Wary}
+		}
+		answers = append(answers, answer)
 	}
 	return answers, nil
 }

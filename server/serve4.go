@@ -26,6 +26,7 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 	b.decision = dhcp4.Decision{}
 	b.omitted = nil
 	b.onlyCopy = false
+	b.stopsProbing = false
 	b.err = wire4.ParseInto(&b.query, in.Payload)
 	if b.err == nil {
 		b.outcome, b.err = s.exchange4(ctx, b)
@@ -52,6 +53,7 @@ type buffers4 struct {
 
 	otherAgent   netip.Addr     // result of overrideTable.namedBy
 	onlyCopy     bool           // as in dhcp4.NodeFacts
+	stopsProbing bool           // as in dhcp4.NodeFacts
 	noQuorumCopy *noquorum.Copy // in a dry run, the copy that has decided; nil for the node's state
 }
 
@@ -118,15 +120,16 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 func (s *Server) decide4(b *buffers4, waited bool) {
 	self := &b.self
 	*self = dhcp4.NodeFacts{
-		Node:       s.self,
-		Exchange:   b.exchange,
-		InTouch:    s.time.InTouch(),
-		Leader:     s.time.Leader(),
-		Waited:     waited,
-		OnlyCopy:   b.onlyCopy,
-		CannotBoot: s.cannotBoot(),
-		Peers:      s.peers,
-		Trace:      s.trace,
+		Node:         s.self,
+		Exchange:     b.exchange,
+		InTouch:      s.time.InTouch(),
+		Leader:       s.time.Leader(),
+		Waited:       waited,
+		OnlyCopy:     b.onlyCopy,
+		StopsProbing: b.stopsProbing,
+		CannotBoot:   s.cannotBoot(),
+		Peers:        s.peers,
+		Trace:        s.trace,
 	}
 	if !self.InTouch {
 		self.Peers = s.peersWithoutQuorum(&b.record, waited)

@@ -357,9 +357,10 @@ func TestServe4_V4_108_WhoAnswersForAllIsNotBelieved(t *testing.T) {
 	}
 }
 
-// TestServe4_ProbingOff_ProbesNothing: without the setting, no address is probed.
+// TestServe4_ProbingOff_ProbesNothing: with icmp: off, no address is probed.
 func TestServe4_ProbingOff_ProbesNothing(t *testing.T) {
-	s := newScene(t, "off", []byte("subnets:\n  - prefix: 10.67.0.0/24\n    pools: [10.67.0.100-10.67.0.199]\n"))
+	s := newScene(t, "off", []byte("probe: {icmp: off}\n"+
+		"subnets:\n  - prefix: 10.67.0.0/24\n    pools: [10.67.0.100-10.67.0.199]\n"))
 	s.server.ProbeAhead(context.Background())
 	if came := s.hear([]string{"DISCOVER", "client=1"}); strings.Contains(came, "probe ") || len(s.server.probes.known) > 0 {
 		t.Errorf("probed:\n%s", came)

@@ -168,8 +168,8 @@ func TestDiscover_OwnPartEmpty_PlentyFree(t *testing.T) {
 // nobodyAnswers implements Probes for a node that has probed all addresses without an answer.
 type nobodyAnswers struct{}
 
-func (nobodyAnswers) Of(netip.Addr) (silent, inUse bool, hardware string) { return true, false, "" }
-func (nobodyAnswers) Spare(*config.CompiledPool) []netip.Addr             { return nil }
+func (nobodyAnswers) Of(netip.Addr) (Finding, string)         { return Silent, "" }
+func (nobodyAnswers) Spare(*config.CompiledPool) []netip.Addr { return nil }
 
 // Another node may be about to find out that an address of its share is in use.
 func TestDiscover_OwnPartEmpty_Probed(t *testing.T) {

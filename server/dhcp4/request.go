@@ -74,8 +74,18 @@ func (c *chooser) request() Decision {
 		answer.Booked = true
 		return Decision{Reply: ACK, Answer: answer}
 	}
-	return Decision{Reply: ACK, Answer: answer, Proposal: Proposal{
-		Command: bind, Stranger: !c.holds(a), Fallback: fallback,
+	return c.keeping(bind, answer, fallback)
+}
+
+// keeping proposes bind for a client that renews, rebinds or boots. If fallback is true, the client gets
+// answer when the log is unavailable.
+func (c *chooser) keeping(bind storage.Bind, answer Answer, fallback bool) Decision {
+	probe, inUse := c.examineBoot(&bind.Client, bind.Addr)
+	if inUse { // The client starts again with a DISCOVER.
+		return noAnswer(outcome.AddressesInUse)
+	}
+	return Decision{Reply: ACK, Answer: answer, Probe: probe, Proposal: Proposal{
+		Command: bind, Stranger: !c.holds(bind.Addr), Fallback: fallback,
 	}}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"port67/internal/fifomap"
 	"port67/internal/ratelog"
+	"port67/internal/tokenbucket"
 	"port67/internal/wallclock"
 	"port67/server"
 	"port67/server/dhcp"
@@ -157,6 +158,9 @@ type Listener struct {
 	reading   sync.Mutex                     // serializes dispatch, and guards the senders
 	panics    ratelog.Limiter                // keyed by the text of the panic
 	perMinute *slog.Logger                   // opt.Log for warnings that can repeat
+
+	pinging    sync.Mutex         // guards neighbours
+	neighbours tokenbucket.Bucket // limits the neighbour entries that brief pings create
 }
 
 // Open opens the sockets and reads the interfaces, so that problems with them show up before the node joins
@@ -175,7 +179,8 @@ func Open(opt Options) (*Listener, error) {
 	l := &Listener{
 		opt: opt, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1),
 		holdings: map[netip.Addr]*serviceAddress{}, perMinute: ratelog.Limit(opt.Log, slog.LevelWarn),
-		claims: map[netip.Addr]claim{},
+		claims:     map[netip.Addr]claim{},
+		neighbours: tokenbucket.Bucket{PerSecond: neighboursPerSecond, Burst: neighboursBurst},
 	}
 	cpus := runtime.GOMAXPROCS(0)
 	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * cpus, congested: opt.Congested}

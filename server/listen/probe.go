@@ -29,12 +29,20 @@ const (
 	icmpFilter  = 1 // ICMP_FILTER of linux/icmp.h
 
 	lateMax = 10_000 // about the number of packets in a full receive buffer
+
+	// The rate and burst of brief pings to hosts on this node's links. Each ping occupies an entry of the
+	// kernel's neighbour table for up to 53 s, so these pings take at most 468 of the default 1,024 entries.
+	neighboursPerSecond = 4
+	neighboursBurst     = 256
 )
 
 // Probe checks whether the targets are in use, with ARP and ICMP echo as each target specifies. It waits for
 // answers up to the longest timeout among the targets (server.Prober). Each call opens and closes its own
 // sockets, so ARP and ICMP traffic costs nothing between probes. ARP reaches only the links of served
 // interfaces.
+//
+// On such a link, a brief ping begins with one ARP request, and is sent only if that request is answered. The
+// kernel would ask three times, and would keep a neighbour entry for every new client.
 func (l *Listener) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
 	return l.probe(ctx, targets, nil)
 }
@@ -43,11 +51,19 @@ func (l *Listener) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.P
 func (l *Listener) probe(ctx context.Context, targets []dhcp4.Probe, hosts map[netip.Addr]net.HardwareAddr,
 ) ([]server.ProbeAnswer, error) {
 	p := prober{
-		listener: l, links: l.links.now(), on: make([]*link, len(targets)),
-		answers: make([]server.ProbeAnswer, len(targets)), hosts: hosts,
-		byAddr: make(map[netip.Addr]int, len(targets)), arp: -1, icmp: -1, id: rand.Uint32(), token: rand.Uint64(),
+		listener: l,
+		links:    l.links.now(),
+		targets:  targets,
+		on:       make([]*link, len(targets)),
+		answers:  make([]server.ProbeAnswer, len(targets)),
+		hosts:    hosts,
+		byAddr:   make(map[netip.Addr]int, len(targets)),
+		arp:      -1,
+		icmp:     -1,
+		id:       rand.Uint32(),
+		token:    rand.Uint64(),
 	}
-	defer p.close()
+	defer func() { go p.close() }() // Linux needs milliseconds to close a packet socket.
 	var millis uint32
 	var errs error
 	for i, t := range targets {
@@ -68,6 +84,7 @@ type prober struct {
 	arp, icmp int // sockets; -1 if none is open
 	id        uint32
 	token     uint64 // returned in each echo reply, so that unsolicited replies are ignored
+	targets   []dhcp4.Probe
 	answers   []server.ProbeAnswer
 	on        []*link // the link on which each target was probed with ARP, or nil
 	byAddr    map[netip.Addr]int
@@ -87,6 +104,10 @@ func (p *prober) close() {
 func (p *prober) send(i int, t dhcp4.Probe) error {
 	if !t.Addr.Is4() {
 		return nil
+	}
+	if t.Brief && p.links.linkOf(t.Addr) != nil {
+		t.ARP = true
+		t.ICMP = false // See resolved.
 	}
 	var arpErr, icmpErr error
 	if on := p.listener.linkOf(p.links, t.Addr); t.ARP && on != nil {
@@ -274,10 +295,40 @@ func (p *prober) heardARP(b []byte, from unix.Sockaddr) {
 		return
 	}
 	hardware, a := b[8:14], netip.AddrFrom4([4]byte(b[14:18]))
-	if i, ok := p.byAddr[a]; !ok || p.on[i] != ingress || [6]byte(hardware) == ingress.mac {
+	i, ok := p.byAddr[a]
+	if ok && p.on[i] == ingress && [6]byte(hardware) != ingress.mac {
+		p.resolved(i, string(hardware))
+	}
+}
+
+// resolved records that a card has answered the ARP request for target i.
+func (p *prober) resolved(i int, hardware string) {
+	t := &p.targets[i]
+	answer := &p.answers[i]
+	if !answer.Asked || answer.InUse || answer.Hardware != "" {
 		return
 	}
-	p.answered(a, string(hardware), "arp")
+	answer.Hardware = hardware
+	if t.Brief {
+		answer.Asked = p.listener.mayAddNeighbour() && p.sendEcho(t.Addr) == nil
+		if !answer.Asked {
+			p.open--
+		}
+		return
+	}
+	answer.InUse = true
+	answer.By = "arp"
+	answer.Unconfirmed = t.Wary
+	if !t.Wary { // Otherwise the ping may still be answered.
+		p.open--
+	}
+}
+
+// mayAddNeighbour reports whether one more brief ping may go to a host on a link of this node.
+func (l *Listener) mayAddNeighbour() bool {
+	l.pinging.Lock()
+	defer l.pinging.Unlock()
+	return l.neighbours.Take(time.Now())
 }
 
 // heardEcho processes an echo reply, which includes its IP header.
@@ -294,17 +345,23 @@ func (p *prober) heardEcho(b []byte, from unix.Sockaddr) {
 	if b[0] != echoReply || binary.BigEndian.Uint32(b[4:]) != p.id || binary.BigEndian.Uint64(b[8:]) != p.token {
 		return
 	}
-	a := netip.AddrFrom4(at.Addr)
-	p.answered(a, p.neighbour(a), "icmp")
+	if i, ok := p.byAddr[netip.AddrFrom4(at.Addr)]; ok {
+		p.echoed(i)
+	}
 }
 
-// answered records the user of address a, if a was probed.
-func (p *prober) answered(a netip.Addr, hardware, by string) {
-	i, ok := p.byAddr[a]
-	if !ok || !p.answers[i].Asked || p.answers[i].InUse {
+// echoed records that target i has answered a ping.
+func (p *prober) echoed(i int) {
+	answer := &p.answers[i]
+	if !answer.Asked || answer.InUse && !answer.Unconfirmed {
 		return
 	}
-	p.answers[i].InUse, p.answers[i].Hardware, p.answers[i].By = true, hardware, by
+	if answer.Hardware == "" {
+		answer.Hardware = p.neighbour(p.targets[i].Addr)
+	}
+	answer.InUse = true
+	answer.By = "icmp"
+	answer.Unconfirmed = false
 	p.open--
 }
 

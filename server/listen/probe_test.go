@@ -3,12 +3,14 @@ package listen
 import (
 	"bytes"
 	"context"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"port67/server"
@@ -35,6 +37,11 @@ func TestProbe_V4_108(t *testing.T) {
 		{"ICMP", []dhcp4.Probe{
 			{Addr: silent, ICMP: true, Millis: 200}, {Addr: used, ICMP: true, Millis: 200},
 		}, []server.ProbeAnswer{{Asked: true}, {Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
+		{"brief", []dhcp4.Probe{
+			{Addr: silent, ICMP: true, Brief: true, Millis: 200}, {Addr: used, ICMP: true, Brief: true, Millis: 200},
+		}, []server.ProbeAnswer{{Asked: true}, {Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
+		{"wary", []dhcp4.Probe{{Addr: used, ARP: true, ICMP: true, Wary: true, Millis: 200}},
+			[]server.ProbeAnswer{{Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
 		{"ARP reaches the link only", []dhcp4.Probe{{Addr: elsewhere, ARP: true, Millis: 200}},
 			[]server.ProbeAnswer{{}}, false},
 		{"no route", []dhcp4.Probe{{Addr: elsewhere, ICMP: true, Millis: 200}}, []server.ProbeAnswer{{}}, true},
@@ -50,6 +57,50 @@ func TestProbe_V4_108(t *testing.T) {
 				t.Errorf("%s: %v: %+v, want %+v", c.name, c.targets[i].Addr, got[i], c.want[i])
 			}
 		}
+	}
+}
+
+// Brief pings leave room in the neighbour table: a silent address gets no entry, and a card that answers ARP
+// for every address gets a limited number. Such a card does not count as an answer.
+func TestProbe_BriefPingsSpareTheNeighbourTable(t *testing.T) {
+	w := newWorld(t)
+	w.address("srv0", "10.68.0.2/16", "10.69.0.2/16")
+	w.inClient(func() {
+		w.must(os.WriteFile("/proc/sys/net/ipv4/icmp_echo_ignore_all", []byte("1"), 0))
+		_, all, _ := net.ParseCIDR("10.69.4.0/22")
+		w.address("cli0", "10.69.0.3/16")
+		w.must(netlink.RouteAdd(&netlink.Route{
+			Dst: all, LinkIndex: w.cli0, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: netlink.SCOPE_HOST,
+		}))
+	})
+	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
+	for _, c := range []struct {
+		first       string
+		least, most int
+	}{{"10.68.4.1", 0, 0}, {"10.69.4.1", neighboursBurst, 468}} {
+		a := netip.MustParseAddr(c.first)
+		for range 10 {
+			var targets []dhcp4.Probe
+			for range 60 {
+				targets = append(targets, dhcp4.Probe{Addr: a, ICMP: true, Brief: true, Millis: 20})
+				a = a.Next()
+			}
+			answers, err := l.Probe(t.Context(), targets)
+			w.must(err)
+			if slices.ContainsFunc(answers, func(a server.ProbeAnswer) bool { return a.InUse }) {
+				t.Errorf("from %s: got %+v, want no address in use", c.first, answers)
+			}
+		}
+		entries, err := netlink.NeighList(w.srv0, unix.AF_INET)
+		w.must(err)
+		if len(entries) < c.least || len(entries) > c.most {
+			t.Errorf("from %s: %d neighbours after 600 pings, want %d to %d", c.first, len(entries), c.least, c.most)
+		}
+	}
+	wary := dhcp4.Probe{Addr: netip.MustParseAddr("10.69.7.7"), ARP: true, ICMP: true, Wary: true, Millis: 50}
+	got, err := l.Probe(t.Context(), []dhcp4.Probe{wary})
+	if err != nil || !got[0].InUse || !got[0].Unconfirmed {
+		t.Errorf("a wary probe: got %+v and %v, want an unconfirmed answer", got, err)
 	}
 }
 

@@ -184,6 +184,7 @@ func (e *Effective) with(l layer) *Effective {
 	}
 	b := e.leaseBounds().under(&l.Lease)
 	inner.LeaseMin, inner.LeaseMax, inner.singleLease = b.least, b.most, b.single
+	inner.Probe.Written = e.Probe.Written || l.Probe != Probe{}
 	inner.varyUnder(e, l.Settings)
 	return &inner
 }

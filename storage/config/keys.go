@@ -249,10 +249,10 @@ var groupKeys = []Key{
 	},
 	{
 		Name: "probe", Source: "RFC 2131 §2.2, §3.1",
-		Text: "Probe an address before offering it to a client that does not currently hold it. If another " +
-			"device answers, the address is taken out of service, as after a DHCPDECLINE. Most addresses " +
-			"are probed in advance. Otherwise, the client waits until `timeout` has passed. See " +
-			"docs/operations/conflicts.md.",
+		Text: "Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers " +
+			"another if a device answers. `probe` replaces that ping: `{icmp: off}` checks nothing. With `icmp` " +
+			"or `arp` on, an address at which another device answers is taken out of service, as after a " +
+			"DHCPDECLINE. See docs/operations/conflicts.md.",
 	},
 	{
 		Name: "without-quorum",

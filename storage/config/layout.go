@@ -131,6 +131,8 @@ func (v *validator) layout(path string, l *Layout, e EffectiveLayout) {
 type EffectiveProbe struct {
 	ICMP, ARP     bool
 	TimeoutMillis uint32
+	// Written is set if any level has a key of probe. Otherwise a node pings briefly before an offer.
+	Written bool
 }
 
 // The bounds of the probe timeout. A client whose OFFER is late turns to another server or asks again.

@@ -152,7 +152,8 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "probe.icmp", Default: "off", Source: "RFC 2131 §2.2", Family: IPv4Only,
-			Text: "Probe with an ICMP echo request (RFC 792), which also works through routers."},
+			Text: "Probe with an ICMP echo request (RFC 792), which also works through routers. Writing `off` " +
+				"also ends the default ping."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.Probe.ICMP, &e.Probe.ICMP }),
 	},
 	{

@@ -88,16 +88,18 @@ rapid-commit: off
 # `secs` never gets an offer. Allowed: at most 255s. Default: 0s. (RFC 2131 §2)
 min-secs: 0s
 
-# Probe an address before offering it to a client that does not currently hold it. If another device answers, the
-# address is taken out of service, as after a DHCPDECLINE. Most addresses are probed in advance. Otherwise, the
-# client waits until `timeout` has passed. See docs/operations/conflicts.md. (RFC 2131 §2.2, §3.1)
+# Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers another if a
+# device answers. `probe` replaces that ping: `{icmp: off}` checks nothing. With `icmp` or `arp` on, an address at
+# which another device answers is taken out of service, as after a DHCPDECLINE. See docs/operations/conflicts.md.
+# (RFC 2131 §2.2, §3.1)
 #
-# icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. Default: off. (RFC 2131 §2.2)
+# icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. Writing `off` also ends the
+#   default ping. Default: off. (RFC 2131 §2.2)
 # arp: Probe with an ARP request (RFC 826), on links where the node has an interface. Default: off. (RFC 2131 §2.2)
 # timeout: How long to wait for an answer to a probe. With a timeout above 200ms, another node may answer the client
 #   as well. Allowed: between 10ms and 500ms. Default: 200ms.
 probe:
-  icmp: off
+  icmp: on
   arp: off
   timeout: 200ms
 

@@ -23,6 +23,9 @@ func TestReference_ShowsTheDefaults(t *testing.T) {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
+	// The default ping has no written form, and a copy of the reference must not turn pings off.
+	want.Global.Probe.ICMP = true
+	want.Global.Probe.Written = true
 	if got.Booking != want.Booking || got.Renewals != want.Renewals || got.Decline != want.Decline || got.Global.Probe != want.Global.Probe {
 		t.Errorf("booking %v, renewals %v, decline %v, probe %v\nwant %v, %v, %v, %v",
 			got.Booking, got.Renewals, got.Decline, got.Global.Probe, want.Booking, want.Renewals, want.Decline, want.Global.Probe)

@@ -158,8 +158,8 @@ var outcomes = [...]entry{
 	},
 	AddressesInUse: {
 		"addresses_in_use",
-		"The client got no offer because every address that the node probed was in use by another device. The " +
-			"client will retry.",
+		"The client got no answer because every address that the node probed for it was in use by another " +
+			"device. The client will retry.",
 		"Find the devices that use addresses without a lease: dhcpctl lease list --status declined. See " +
 			"docs/operations/conflicts.md.",
 	},

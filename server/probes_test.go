@@ -1,0 +1,124 @@
+package server
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"port67/server/dhcp/outcome"
+	"port67/storage"
+	"port67/storage/lease"
+)
+
+const largePool = "subnets:\n  - prefix: 10.67.0.0/16\n    pools: [10.67.1.1-10.67.1.200]\n"
+
+// boot lets a card get a lease, and returns its address. words are added to both messages.
+func (s *scene) boot(card int, words ...string) netip.Addr {
+	s.t.Helper()
+	words = append(words, fmt.Sprintf("mac=0267000%05x", card), fmt.Sprintf("xid=%d", card))
+	trace := s.hear(append([]string{"DISCOVER"}, words...))
+	if s.ended != outcome.Offered {
+		s.t.Fatalf("card %d gets no offer:\n%s", card, trace)
+	}
+	a := netip.AddrFrom4([4]byte(s.sent[16:20]))
+	trace = s.hear(append([]string{"REQUEST", "sid=10.67.0.2", "ip=" + a.String()}, words...))
+	if s.ended != outcome.Acknowledged {
+		s.t.Fatalf("card %d does not get %v:\n%s", card, a, trace)
+	}
+	return a
+}
+
+func (s *scene) outOfService() (n int) {
+	s.Read(func(v storage.View) {
+		for range v.Declined(netip.Addr{}) {
+			n++
+		}
+	})
+	return n
+}
+
+// Fifty clones that boot in turn get fifty addresses, and each gets its own again.
+func TestPing_ClonesThatBootInTurn(t *testing.T) {
+	s := newScene(t, "clones", []byte(largePool))
+	cardOf := map[netip.Addr]int{}
+	for card := 1; card <= 50; card++ {
+		a := s.boot(card, "cid=ff67")
+		if other, twice := cardOf[a]; twice {
+			t.Fatalf("cards %d and %d both have %v", other, card, a)
+		}
+		cardOf[a] = card
+		s.squatters[a] = "router"
+		s.pass(time.Second)
+	}
+	for a, card := range cardOf {
+		if again := s.boot(card, "cid=ff67"); again != a {
+			t.Errorf("card %d restarts and gets %v, want %v", card, again, a)
+		}
+	}
+}
+
+// Behind a router that answers every ping, every client is served after at most eight pings, and a container
+// with a new card keeps its address, also when the node has reached its rate of pings.
+func TestPing_RouterAnswersEveryPing(t *testing.T) {
+	s := newScene(t, "firewall", []byte(largePool))
+	for a := netip.MustParseAddr("10.67.1.1"); a.As4()[3] <= 200; a = a.Next() {
+		s.squatters[a] = "router"
+	}
+	trace := s.hear([]string{"DISCOVER", "client=1", "xid=1"})
+	if n := strings.Count(trace, "probe "); n != 8 || s.ended != outcome.Offered {
+		t.Errorf("%d pings and the outcome %v, want 8 and an offer", n, s.ended)
+	}
+	want := s.boot(1000, "cid=00c0ffee")
+	for card := 1; card <= 60; card++ {
+		s.boot(card)
+		if got := s.boot(1000+card, "cid=00c0ffee"); got != want {
+			t.Fatalf("the container restarts and gets %v, want %v", got, want)
+		}
+	}
+	if stats := s.server.ProbeStats(); stats.Skipped == 0 || s.outOfService() > 0 {
+		t.Errorf("%d pings were skipped and %d addresses are out of service, want some and none", stats.Skipped,
+			s.outOfService())
+	}
+}
+
+// If all addresses of this node's share answer, a silent address of another share is offered.
+func TestPing_LooksInOtherShares(t *testing.T) {
+	s := newScene(t, "shares", []byte(strings.Replace(largePool, "1.200", "1.6", 1)))
+	s.buckets([]string{"n1", "n2"})
+	s.Read(func(v storage.View) {
+		own := v.BucketsOf("n1")
+		for a := netip.MustParseAddr("10.67.1.1"); a.As4()[3] <= 6; a = a.Next() {
+			if own.Has(lease.AddrBucket(a)) {
+				s.squatters[a] = "router"
+			}
+		}
+	})
+	if n := len(s.squatters); n == 0 || n == 6 {
+		t.Fatalf("%d of 6 addresses are in the node's share, want some", n)
+	}
+	if a := s.boot(1); s.squatters[a] != "" {
+		t.Errorf("the client gets %v, which answers", a)
+	}
+}
+
+// After a recovery, a router with proxy ARP refuses nobody, and a device that answers pings keeps its address.
+func TestProbe_ProxyARPAfterARecovery(t *testing.T) {
+	s := newScene(t, "proxy", []byte(strings.Replace(largePool, "1.200", "1.12", 1)))
+	s.do([]string{"restored"})
+	s.buckets([]string{"n1"})
+	s.proxy = "\x02\x67\x00\x00\x00\xfe"
+	used := netip.MustParseAddr("10.67.1.5")
+	s.squatters[used] = "0267000000fe"
+	s.server.ProbeAhead(t.Context())
+	for card := 1; card <= 11; card++ {
+		if s.boot(card) == used {
+			t.Errorf("card %d gets %v, which is in use", card, used)
+		}
+		s.pass(30 * time.Second)
+	}
+	if n := s.outOfService(); n != 1 {
+		t.Errorf("%d addresses are out of service, want only %v", n, used)
+	}
+}
