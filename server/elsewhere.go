@@ -72,8 +72,7 @@ func (s *diagnosis) noteServedElsewhere(ended *record, link string, accepts bool
 	seeks := o == outcome.OutOfTouch && !accepts
 	switch c, known := r.clients[client]; {
 	case o != outcome.OutOfTouch && s.time.InTouch():
-		r.clients, r.links = nil, nil
-		r.used.Store(false)
+		r.forget()
 	case !c.accepted.IsZero():
 		if at.Sub(c.accepted) > askAgainMin {
 			delete(r.clients, client)
@@ -92,6 +91,27 @@ func (s *diagnosis) noteServedElsewhere(ended *record, link string, accepts bool
 	default: // It has a booking that any node may repeat, or belongs to another server.
 		delete(r.clients, client)
 	}
+}
+
+// ForgetOldSigns forgets all signs if this node has a quorum. Call it once per second, because a follower may
+// serve no client between two cuts.
+func (s *Server) ForgetOldSigns() {
+	r := s.elsewhere
+	if !r.used.Load() {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s.time.InTouch() {
+		r.forget()
+	}
+}
+
+// forget drops all signs and watched clients. The caller holds r.mu.
+func (r *servedElsewhere) forget() {
+	r.clients = nil
+	r.links = nil
+	r.used.Store(false)
 }
 
 // turnAway begins to watch a client, if there is room.

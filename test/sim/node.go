@@ -361,6 +361,7 @@ func (n *node) reportHealth() {
 		n.c.judge.bounded(n)
 		n.c.judge.boundedAfterAdvance(n)
 	}
+	n.server.ForgetOldSigns()
 	if n.c.w.now-n.written >= time.Second {
 		n.written = n.c.w.now
 		n.savePositions()

@@ -22,6 +22,7 @@ func (n *Node) lifecycle(manager notifier) lifecycle {
 		},
 		aside: []component{
 			{"addresses", n.followAddresses},
+			{"signs", n.forgetOldSigns},
 			{"service addresses", n.holdAddresses},
 			{"probing", n.probeAhead},
 			{"names in zones", n.newWriter().Run},
@@ -52,6 +53,18 @@ func (n *Node) lifecycle(manager notifier) lifecycle {
 		}})
 	}
 	return l
+}
+
+// forgetOldSigns lets the server check every second whether a cut has healed.
+func (n *Node) forgetOldSigns(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-wallclock.After(time.Second):
+			n.server.ForgetOldSigns()
+		}
+	}
 }
 
 // followAddresses notifies the cluster when this host's addresses change, because they are server
