@@ -88,7 +88,7 @@ func (s *noQuorumScene) attempts(pause time.Duration, lines ...string) string {
 	return strings.Join(replies, " ")
 }
 
-func TestServe4_P10_ASignHoldsBackShortAnswers(t *testing.T) {
+func TestServe4_P10_ShortAnswersAreHeldBack(t *testing.T) {
 	const seconds, minutes = 4 * time.Second, 3 * time.Minute
 	for name, c := range map[string]struct {
 		pause         time.Duration
@@ -96,12 +96,12 @@ func TestServe4_P10_ASignHoldsBackShortAnswers(t *testing.T) {
 		without, with string
 	}{
 		"renewals":            {seconds, []string{renews, renews}, "ACK ACK", "none none"},
-		"quick rebinds":       {time.Second, []string{rebinds, rebinds}, "ACK ACK", "none ACK"},
-		"slow rebinds":        {minutes, []string{rebinds, rebinds}, "ACK ACK", "none ACK"},
-		"a reboot":            {seconds, []string{reboots, reboots}, "ACK ACK", "none ACK"},
-		"two reboots":         {minutes, []string{reboots, reboots}, "ACK ACK", "none none"},
+		"quick rebinds":       {time.Second, []string{rebinds, rebinds}, "none ACK", "none ACK"},
+		"slow rebinds":        {minutes, []string{rebinds, rebinds}, "none ACK", "none ACK"},
+		"a reboot":            {seconds, []string{reboots, reboots}, "none ACK", "none ACK"},
+		"two reboots":         {minutes, []string{reboots, reboots}, "none none", "none none"},
 		"a reboot heard late": {seconds, []string{reboots + " secs=4"}, "ACK", "ACK"},
-		"the offer of others": {seconds, []string{seeksOne, selects, selects}, "none ACK ACK", "none none ACK"},
+		"the offer of others": {seconds, []string{seeksOne, selects, selects}, "none none ACK", "none none ACK"},
 		"its own offer":       {seconds, []string{seeksOne, seeksOne, selects}, "none OFFER ACK", "none OFFER ACK"},
 		"it is chosen":        {seconds, []string{"REQUEST ip=10.67.0.200 sid=10.67.0.2"}, "ACK", "ACK"},
 	} {
@@ -134,6 +134,18 @@ func TestServe4_P10_WhenASignCounts(t *testing.T) {
 				s.overhear(2, "")
 				s.pass(40 * time.Minute)
 			}
+		}, "none"},
+		"not after a quorum without clients": {func(s *noQuorumScene) {
+			s.overhear(2, "")
+			s.pass(time.Minute)
+			s.touch = true
+			s.server.ForgetOldSigns()
+			s.touch = false
+		}, "ACK"},
+		"while the cut lasts": {func(s *noQuorumScene) {
+			s.overhear(2, "")
+			s.pass(time.Minute)
+			s.server.ForgetOldSigns()
 		}, "none"},
 		"not after a quorum": {func(s *noQuorumScene) {
 			s.overhear(2, "")
@@ -308,7 +320,7 @@ func (s *noQuorumSite6) attempts(client byte, pause time.Duration, kinds ...dhcp
 	return replies
 }
 
-func TestServe6_P10_ASignHoldsBackShortAnswers(t *testing.T) {
+func TestServe6_P10_ShortAnswersAreHeldBack(t *testing.T) {
 	type messages = []dhcpv6.MessageType
 	const (
 		renew, rebind    = dhcpv6.MessageTypeRenew, dhcpv6.MessageTypeRebind
@@ -321,11 +333,11 @@ func TestServe6_P10_ASignHoldsBackShortAnswers(t *testing.T) {
 		messages      messages
 		without, with string
 	}{
-		"a renewal":           {short, 11 * time.Second, false, messages{renew, renew}, "++", "-+"},
-		"two renewals":        {short, 30 * time.Second, false, messages{renew, renew}, "++", "--"},
+		"a renewal":           {short, 11 * time.Second, false, messages{renew, renew}, "-+", "-+"},
+		"two renewals":        {short, 30 * time.Second, false, messages{renew, renew}, "--", "--"},
 		"a unicast renewal":   {short, 11 * time.Second, true, messages{renew, renew}, "++", "--"},
-		"a rebind":            {short, 11 * time.Second, false, messages{rebind, rebind}, "++", "-+"},
-		"the offer of others": {short, time.Second, false, messages{solicit, request, request}, "-++", "--+"},
+		"a rebind":            {short, 11 * time.Second, false, messages{rebind, rebind}, "-+", "-+"},
+		"the offer of others": {short, time.Second, false, messages{solicit, request, request}, "--+", "--+"},
 		"its own offer":       {short, time.Second, false, messages{solicit, solicit, request}, "-++", "-++"},
 		"a long booking":      {long, time.Second, false, messages{solicit, request}, "-+", "-+"},
 	} {

@@ -81,7 +81,9 @@ func TestServe6_HA_012_RenewalWithoutQuorum(t *testing.T) {
 		got, server := s.bind(1, na(1), pd(1))
 		s.alone.Pass(100 * time.Minute)
 		lose(s)
-		r := s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, got[0]), pd(1, got[1])))
+		repeated := message(dhcpv6.MessageTypeRenew, 1, server, na(1, got[0]), pd(1, got[1]))
+		repeated.UpdateOption(dhcpv6.OptElapsedTime(10 * time.Second))
+		r := s.say(repeated)
 		if now, _ := gets(r); !slices.Equal(now, got) || s.ended != outcome.RenewedWithoutQuorum {
 			t.Errorf("renewed as %v (%v), want %v", now, s.ended, got)
 		}

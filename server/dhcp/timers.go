@@ -42,10 +42,21 @@ func Timers(valid lease.Seconds, e *config.Effective, share int64) (lease.Second
 	if d := after(e.T1After); d != 0 && d < valid && (second == 0 || d < second) {
 		first = d
 	}
-	if second != 0 && first >= second {
-		first = second / 2
+	return T1Before(first, second), second
+}
+
+// TimersApart returns the minimum distance between a client's timer t and its other timer: 10 s, or a third
+// of t if that is less. Clients shift both timers at random, and systemd-networkd sends nothing more if they
+// coincide.
+func TimersApart(t lease.Seconds) lease.Seconds { return min(10, t/3) }
+
+// T1Before returns t1, or half of t2 if t1 does not precede t2 by TimersApart. A timer of 0 is not sent, and
+// changes nothing.
+func T1Before(t1, t2 lease.Seconds) lease.Seconds {
+	if t2 != 0 && (t1 >= t2 || t2-t1 < TimersApart(t2)) {
+		return t2 / 2
 	}
-	return first, second
+	return t1
 }
 
 // Timers6 is like Timers, for DHCPv6. preferred is the shortest preferred lifetime of a client's leases.

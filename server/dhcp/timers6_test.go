@@ -40,6 +40,7 @@ func TestOf6_RFC9915_21_4(t *testing.T) {
 		{"inherited durations", "t1: 10m, t2: 20m, ", "", 3000, 0, 600, 1200},
 		{"a percentage replaces an outer duration", "t2: 35m, ", "t2: 90%, ", 3000, 0, 1500, 2700},
 		{"t2 before the percentage of t1", "", "t2: 20m, ", 3000, 0, 600, 1200},
+		{"t1 just before t2", "", "t1: 10m, ", 752, 0, 300, 601},
 		{"durations that do not fit", "", "t1: 10m, t2: 20m, ", 500, 0, 250, 400},
 		{"an outer percentage if t2 does not fit", "t2: 70%, ", "t2: 35m, ", 1000, 0, 500, 700},
 		{"the spread of percentages", "", "", 3000, 100_000, 1650, 2640},

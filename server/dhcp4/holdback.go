@@ -1,7 +1,6 @@
 package dhcp4
 
 import (
-	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
 	"port67/server/dhcp/turn"
 	"port67/storage"
@@ -14,9 +13,6 @@ const (
 	twoRebinds lease.Seconds = 120
 	// rebindableMin is the shortest lease in which such a client rebinds at all, with the default timers.
 	rebindableMin lease.Seconds = 300
-	// timersApart is the least distance between T1 and an earlier T2, if the lease has room for it. Clients
-	// shift both timers at random, and systemd-networkd sends nothing more if they coincide.
-	timersApart lease.Seconds = 10
 )
 
 // leaveToOthers adapts the decision of a node without a quorum, so that the client reaches the other nodes if
@@ -34,12 +30,15 @@ func (c *chooser) leaveToOthers(d *Decision) {
 
 // holdsBack reports whether the client does not get an answer for now. usual is its lease time.
 //
-// A short rest of a booking ends about when the client's lease ends anyway. A lease under without-quorum adds
-// time, so the client must be able to get it later if the sign is wrong.
+// A short rest of a booking ends about when the client's lease ends anyway, so the first attempt that other
+// nodes may have answered is always left to them. Silence needs a sign if the client has asked no other node,
+// or if a lease under without-quorum would add time. The client must be able to get that lease later if the
+// sign is wrong.
 func (c *chooser) holdsBack(a *Answer, usual lease.Seconds) bool {
 	short := a.WithoutQuorum || a.Booked && a.Result.AckedTime <= usual/2
 	f := c.ownFacts()
-	if !short || !f.ServedElsewhere() {
+	needsSign := a.WithoutQuorum || c.mode == storage.Renewing
+	if !short || needsSign && !f.ServedElsewhere() {
 		return false
 	}
 	switch c.mode {
@@ -55,23 +54,9 @@ func (c *chooser) holdsBack(a *Answer, usual lease.Seconds) bool {
 
 // afterT2 returns the time from T2 to the end of a lease of valid seconds.
 func (c *chooser) afterT2(valid lease.Seconds) lease.Seconds {
-	settings := c.settingsFor(c.named)
-	_, t2 := dhcp.Timers(valid, settings, dhcp.ShareOf(c.Key, settings.TimerSpread))
-	if t2 == 0 || settings.NeverSend[optT2] {
+	_, t2 := sentTimers(valid, c.settingsFor(c.named), c.Key, false)
+	if t2 == 0 {
 		return valid / 8 // The client uses its default.
 	}
 	return valid - t2
-}
-
-// leaveTimeToRebind moves the timers of a shortened lease forward, so that twoRebinds or half of the lease is
-// left after T2.
-func leaveTimeToRebind(told, t1, t2 lease.Seconds) (lease.Seconds, lease.Seconds) {
-	latest := told - min(twoRebinds, told/2)
-	if t2 <= latest {
-		return t1, t2
-	}
-	if t1 != 0 && t1+timersApart > latest {
-		return latest / 2, latest
-	}
-	return t1, latest
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"port67/server/dhcp"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -138,14 +137,11 @@ func (b *builder) alwaysSent() {
 // times appends lease time, T1 and T2.
 func (b *builder) times() {
 	b.put(optLeaseTime, RankKeep, b.short(seconds(b.g.told)...))
-	t1, t2 := dhcp.Timers(b.g.told, b.g.Effective, dhcp.ShareOf(b.d.Key, b.g.TimerSpread))
-	if b.d.Answer.shortened {
-		t1, t2 = leaveTimeToRebind(b.g.told, t1, t2)
-	}
-	if t1 != 0 && !b.g.NeverSend[optT1] {
+	t1, t2 := sentTimers(b.g.told, b.g.Effective, b.d.Key, b.d.Answer.shortened)
+	if t1 != 0 {
 		b.put(optT1, RankKeep, b.short(seconds(t1)...))
 	}
-	if t2 != 0 && !b.g.NeverSend[optT2] {
+	if t2 != 0 {
 		b.put(optT2, RankKeep, b.short(seconds(t2)...))
 	}
 }

@@ -15,11 +15,11 @@ const firstPauseMax lease.Seconds = 15
 // holdsBack reports whether a node without a quorum leaves the client to the other nodes, instead of sending
 // a REPLY with a short lease (design/cut-off.md#dhcp).
 func (c *chooser) holdsBack(d *Decision, f *turn.Facts) bool {
-	if d.Reply != Reply || !d.Booked || !f.ServedElsewhere() || !slices.ContainsFunc(d.IAs, c.short) {
+	if d.Reply != Reply || !d.Booked || !slices.ContainsFunc(d.IAs, c.short) {
 		return false
 	}
-	if c.Private {
-		return c.query.Type == Renew
+	if c.Private { // The client has asked no other node, so silence needs a sign.
+		return c.query.Type == Renew && f.ServedElsewhere()
 	}
 	return c.query.Elapsed() < repeatsAfter && f.FirstAttempt(firstPauseMax)
 }

@@ -63,7 +63,8 @@ var settings = [...]Setting{
 			Text: "The time after which a client renews its lease (option 58): a percentage of the lease " +
 				"time, or a duration such as `15m`. For IPv6, a percentage refers to the preferred " +
 				"lifetime. If the duration does not end before `t2`, the percentage of an outer level " +
-				"applies, or else the default. 0% < `t1` < `t2` < 100% must hold."},
+				"applies, or else the default. 0% < `t1` < `t2` < 100% must hold. A `t1` that would come " +
+				"less than 10 s, and less than a third of `t2`, before `t2` is replaced by half of `t2`."},
 		timer(func(s *Settings, e *Effective) timerFields {
 			return timerFields{&s.T1, &s.T1After, &e.T1, &e.T1After, new(Permille)}
 		}),

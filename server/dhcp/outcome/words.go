@@ -199,8 +199,8 @@ var outcomes = [...]entry{
 		"out_of_touch",
 		"This node has had no contact with the leader for several seconds. It therefore offers addresses only " +
 			"to clients that have a booking or a reservation under `without-quorum`, and only when they ask again. " +
-			"On a link that other nodes evidently serve, it also holds back short leases, so that the client " +
-			"turns to them. It does not answer leasequeries.",
+			"It also holds back a short lease if other nodes may serve the client, until the client has asked " +
+			"them in vain. It does not answer leasequeries.",
 		"Check the network between the nodes: dhcpctl cluster status.",
 	},
 	NewIdentity: {
