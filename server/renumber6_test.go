@@ -241,6 +241,26 @@ func TestServe6_V6_053_ConfirmMovesAClient(t *testing.T) {
 	}
 }
 
+func TestServe6_P13_OnlyOneConfirmMovesToOneAddress(t *testing.T) {
+	const subnet = `subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::`
+	s := newSite6(t, subnet+`10/124"]}]`)
+	first, _ := s.bind(1, na(1))
+	second, _ := s.bind(2, na(1))
+	c, _ := configfile.Decode("dhcp.yaml", []byte(subnet+`a-2001:db8:67::a"]}]`))
+	if err := s.alone.Must(storage.SetConfig{Expected: 1, Config: c, Author: "test"}); err != nil {
+		t.Fatal(err)
+	}
+	if s.say(message(dhcpv6.MessageTypeConfirm, 1, na(1, first[0]))); s.ended != outcome.Denied {
+		t.Errorf("the first CONFIRM ends as %v, want %v", s.ended, outcome.Denied)
+	}
+	if s.say(message(dhcpv6.MessageTypeConfirm, 2, na(1, second[0]))); s.ended != outcome.Confirmed {
+		t.Errorf("the second CONFIRM ends as %v, want %v", s.ended, outcome.Confirmed)
+	}
+	if got, _ := s.bind(1, na(1)); got[0] != "2001:db8:67::a" {
+		t.Errorf("the first client moves to %v, want the only address", got)
+	}
+}
+
 // A CONFIRM lacks the vendor class that admits the client to its address.
 func TestServe6_V6_053_ConfirmWithoutOptions(t *testing.T) {
 	const classes = "classes: [{name: phones, test: pkt6.has(16)}]\n"

@@ -25,7 +25,8 @@ const collectMax = 4096
 // depends only on s, index and e (see Digest). The clock follows e.At and never goes back.
 //
 // A command that cannot be carried out is not an error: it yields a Result with a Refusal and leaves
-// everything as it was, except that a refused renewal may prove that two machines use an address.
+// everything as it was, except that a refused renewal may prove that two machines use an address, and that
+// the next address of a client that is sent away is held.
 //
 // An entry whose index is not above the last one is a replay: it changes nothing, and
 // its commands are refused as Internal.

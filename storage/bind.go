@@ -76,6 +76,9 @@ func (s *State) bind(b Bind) Result {
 	k := c.assess(&b, sub, leases)
 	j := judge(&k)
 	if j.refusal != Granted {
+		if j.leavesFor.IsValid() && k.held {
+			c.holdForMove(j.leavesFor, &k.lease, &b.Client)
+		}
 		return c.refused(leases, k.entitlement, j.refusal, j.detail)
 	}
 	return c.grant(&b, &k, j)
@@ -105,8 +108,9 @@ type candidate struct {
 	// reserved is another address on the link that is reserved and free for the client, which should move to it.
 	// It is zero if there is none.
 	reserved netip.Addr
-	// movesOn is set if the client boots with an address that it must leave, and can get another address.
-	movesOn bool
+	// successor is the address that the client can get instead, if it boots with an address that it must leave.
+	// It is zero if there is none.
+	successor netip.Addr
 	// adoptable is set if a rebinding client that has no known lease of the address is trusted to have it.
 	adoptable bool
 	// reservedOrRecovered is set if the address is free, and is reserved for the client or was its own before a
@@ -224,7 +228,9 @@ func (c *linkClient) assessMove(k *candidate, sub *config.CompiledSubnet) {
 			k.reserved = a
 		}
 	}
-	k.movesOn = k.mode == InitReboot && k.own && !k.allowed && c.canMoveOn(sub, &k.lease)
+	if k.mode == InitReboot && k.own && !k.allowed {
+		k.successor = c.successor(sub, &k.lease)
+	}
 }
 
 // assessLimits finds out whether the grant would exceed a limit.
@@ -247,23 +253,6 @@ func (c *linkClient) mayMove(sub *config.CompiledSubnet, k *candidate) bool {
 		return fromPool // The reservation may be the client's own, if this message lacks its place or identifier.
 	}
 	return fromPool || k.own && !k.allowed
-}
-
-// canMoveOn reports whether the holder of l, which is not entitled to it, would get another address if it
-// started again (V4-146).
-func (c *linkClient) canMoveOn(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	if c.s.before(feature.BootMoves) {
-		return false
-	}
-	if _, forHolder := c.s.reservedFor(l); forHolder && sub.Open(c.classes) {
-		return false // The reservation is the client's own, but this message lacks its place or identifier.
-	}
-	a, ok := c.choose(nil, nil, nil)
-	if !ok {
-		return false
-	}
-	_, ok = c.withinLimits(a)
-	return ok && !c.wouldCrowd(a)
 }
 
 // crowded reports whether the client, with these leases on the link, has reached the limit of addresses per

@@ -1,6 +1,10 @@
 package storage
 
-import "port67/storage/lease"
+import (
+	"net/netip"
+
+	"port67/storage/lease"
+)
 
 // judgement is the decision on a request for an address.
 type judgement struct {
@@ -9,6 +13,8 @@ type judgement struct {
 	// runsOut is set if the client gets the address but its booking is not raised. The client is given the
 	// remaining time of the booking, and must then leave the address.
 	runsOut bool
+	// leavesFor is the address for which the client is sent away from an address that it must leave.
+	leavesFor netip.Addr
 }
 
 // judge decides whether a client gets an address, for both DHCP and BOOTP and in every client state. The
@@ -76,17 +82,17 @@ func judgeUnentitledHolder(k *candidate) judgement {
 	case k.holderLeftPlace: // The booking stays, because the NAK may be lost.
 		return judgement{refusal: Reserved, detail: "reserved for the place that the client has left"}
 	case k.reserved.IsValid(): // V4-158
-		return judgement{refusal: Moved, detail: movedTo + k.reserved.String()}
-	case k.movesOn: // V4-146
+		return judgement{refusal: Moved, detail: movedTo + k.reserved.String(), leavesFor: k.reserved}
+	case k.successor.IsValid(): // V4-146
 	case k.booked >= LeaseTimeMin: // P5, V4-079
 		return judgement{runsOut: true}
 	case k.held:
 		return judgement{refusal: HolderWaits, detail: "the client is no longer entitled to the address"} // P13
 	}
 	if k.reservedToOther {
-		return judgement{refusal: Reserved, detail: reservedToAnother}
+		return judgement{refusal: Reserved, detail: reservedToAnother, leavesFor: k.successor}
 	}
-	return judgement{refusal: NotInPool, detail: k.whyNotOpen}
+	return judgement{refusal: NotInPool, detail: k.whyNotOpen, leavesFor: k.successor}
 }
 
 // judgeLimit grants an address unless the client's circuit, remote ID or class has reached its limit.

@@ -143,14 +143,15 @@ func (c *linkClient) quotas(info string) []quota {
 
 // overLimit describes the limit that keeps the client from an address to which e entitles it, or returns "".
 // l is the lease of the address if has is set. No limit applies to a reserved address, or to an address that
-// is booked for the client, wherever the client is now.
+// is booked for the client, wherever the client is now. The limits for a move were checked when its address
+// was held, because the client has given up its former address since.
 func (c *linkClient) overLimit(e entitlement, l *lease.Lease, has bool) string {
 	if c.s.config.Quotas == nil || e.pool == nil {
 		return ""
 	}
 	mine := has && c.holds(e.subnet, l)
 	bound := l.Status == lease.Bound || l.Status == lease.Released && !givenBack(e.subnet, l)
-	if mine && bound && l.Booked > c.s.clock {
+	if mine && (bound && l.Booked > c.s.clock || c.heldForMove(l)) {
 		return ""
 	}
 	info := c.relayInfo

@@ -177,4 +177,6 @@ const (
 	// Cards prefers and counts the leases of one client by network card, lets a clone get an address of its own,
 	// and keeps a lease for the running card if another card declines it.
 	Cards = 11
+	// HeldMoves holds the address for which a client is sent away from an address that it must leave.
+	HeldMoves = 11
 )

@@ -206,6 +206,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		}
 	} else if c, ok := c.(storage.Bind); ok {
 		j.refusal(index, &c, &r)
+		j.noteHeldForMove(index, &c)
 	}
 	_, j.imports = c.(storage.TakeLease)
 	bind, _ := c.(storage.Bind)
@@ -426,13 +427,26 @@ func (j *judge) refusal(index int, c *storage.Bind, r *storage.Result) {
 	}
 }
 
-// movesAtBoot reports whether the client of c boots, and would be offered another address (P13).
+// noteHeldForMove checks the addresses that the refusal of c has held for its client.
+func (j *judge) noteHeldForMove(index int, c *storage.Bind) {
+	for _, l := range j.view().Held(c.Client.Key) {
+		if l.Withheld > j.book[l.Addr].Withheld {
+			j.lent[l.Addr] = j.c.w.now
+			j.compare(index, l.Addr)
+		}
+	}
+}
+
+// movesAtBoot reports whether the client of c boots, and would be offered another address, which is held for
+// it (P13).
 func movesAtBoot(v storage.View, c *storage.Bind) bool {
 	if c.Mode != storage.InitReboot || v.Level() < feature.BootMoves {
 		return false
 	}
 	a, refusal := v.Suitable(c.Client, c.Link, c.Addr, nil, nil)
-	return refusal == storage.Granted && a != c.Addr
+	next, _ := v.Lease(a)
+	held := next.FreeFrom() >= v.Clock().Add(storage.OfferHold) || v.Level() < feature.HeldMoves
+	return refusal == storage.Granted && a != c.Addr && held
 }
 
 // clientLevel is the feature level from which P13 does not protect addresses of removed subnets or of another
