@@ -41,7 +41,8 @@ lease:
 
 # The time after which a client renews its lease (option 58): a percentage of the lease time, or a duration such as
 # `15m`. For IPv6, a percentage refers to the preferred lifetime. If the duration does not end before `t2`, the
-# percentage of an outer level applies, or else the default. 0% < `t1` < `t2` < 100% must hold. Default: 50%.
+# percentage of an outer level applies, or else the default. 0% < `t1` < `t2` < 100% must hold. A `t1` that would
+# come less than 10 s, and less than a third of `t2`, before `t2` is replaced by half of `t2`. Default: 50%.
 # (RFC 2131 §4.4.5)
 t1: 50%
 
