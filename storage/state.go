@@ -14,6 +14,7 @@
 //	bind.go judge.go        whether a client gets the address that it requests
 //	identity.go entitle.go  a client's identity and leases; the addresses that it is entitled to
 //	choose.go               the choice of an address for a client
+//	move.go                 the next address of a client that must leave its address
 //	booking.go quota.go     the length of a booking; limits on the number of leases
 //	terms.go machines.go    firm and revocable leases; proof that two machines use one address
 //	cards.go                one client on several network cards

@@ -19,6 +19,7 @@
 //	forcerenew.go                    DHCPFORCERENEW, and its authentication
 //	reply.go message.go              the reply and its fields
 //	options.go fqdn.go effective.go  its options, and the settings that they come from
+//	timers.go                        its T1 and T2
 //	template.go                      the values for its templates
 //	destination.go                   its destination
 //	trace.go                         the record of how a decision was made
