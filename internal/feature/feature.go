@@ -179,4 +179,7 @@ const (
 	Cards = 11
 	// HeldMoves holds the address for which a client is sent away from an address that it must leave.
 	HeldMoves = 11
+	// Substitutes limits the lease time of a pool address to that of its pool, if the client has a reserved
+	// address that it cannot get.
+	Substitutes = 11
 )

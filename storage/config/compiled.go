@@ -85,6 +85,9 @@ type Compiled struct {
 	// beforeCeilings is set below feature level 10, where lease.min prevails over a shorter lease.max, and a
 	// reservation counts as unchanged if only its class or the length of its prefix differs.
 	beforeCeilings bool
+	// beforeSubstitutes is set below feature level 11, where the lease times of a reservation also apply to a
+	// substitute for its address.
+	beforeSubstitutes bool
 
 	records     *reservation.Book // nil if the configuration holds all reservations
 	recordSteps []step            // look-ups in records, in order of precedence

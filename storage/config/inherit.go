@@ -54,6 +54,9 @@ func (c *Compiled) EffectiveFor(sub *CompiledSubnet, pool *CompiledPool, res *Co
 	classes []string,
 ) *Effective {
 	e := c.inherited(sub, pool, res, classes)
+	if pool.substitutes(res) && res.layer.said != 0 && !c.beforeSubstitutes {
+		e = e.noLongerThan(c.inherited(sub, pool, nil, classes))
+	}
 	// Validation does not see every combination of levels, so their lease times can be out of order.
 	if most := max(e.LeaseMax, e.LeaseDefault); e.LeaseMin > most && !c.beforeCeilings {
 		ordered := *e
@@ -61,6 +64,28 @@ func (c *Compiled) EffectiveFor(sub *CompiledSubnet, pool *CompiledPool, res *Co
 		return &ordered
 	}
 	return e
+}
+
+// substitutes reports whether a lease from p takes the place of an address or prefix that res reserves. Both
+// may be nil.
+func (p *CompiledPool) substitutes(res *CompiledReservation) bool {
+	switch {
+	case p == nil || res == nil:
+		return false
+	case p.Length > 0:
+		return res.Prefix.IsValid()
+	}
+	return res.Address.IsValid() && res.Address.Is4() == p.Range.First.Is4()
+}
+
+// noLongerThan returns e with lease times that do not exceed those of limit. A client with a substitute
+// address then asks again, and moves to its reserved address (design/pools.md#substitute-addresses).
+func (e *Effective) noLongerThan(limit *Effective) *Effective {
+	short := *e
+	short.LeaseDefault = min(e.LeaseDefault, limit.LeaseDefault)
+	short.LeaseMin = min(e.LeaseMin, limit.LeaseMin)
+	short.LeaseMax = min(e.LeaseTime(lease.Infinite), limit.LeaseTime(lease.Infinite))
+	return &short
 }
 
 // inherited combines the levels for EffectiveFor. ceilings.go follows the same order for all clients at once.

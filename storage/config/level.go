@@ -153,6 +153,7 @@ func (c *Compiled) AsOf(level uint32) *Compiled {
 	c.exactIDs = level < feature.OtherForms
 	c.exactPrefixes = level < feature.Together
 	c.beforeCeilings = level < feature.Ceilings
+	c.beforeSubstitutes = level < feature.Substitutes
 	if level < feature.ByClass {
 		c.orderAsInFile()
 	}

@@ -65,6 +65,9 @@ func TestLevels_AgreeWithEffectiveFor_V4_064(t *testing.T) {
 		if from == "default" {
 			span = defaultSettings().LeaseDefault
 		}
+		if res != nil && pool != nil { // The pool's address is a substitute for the reserved address.
+			span = min(span, c.EffectiveFor(s, pool, nil, classes).LeaseDefault)
+		}
 		if e.LeaseDefault != span {
 			t.Errorf("seed %d: lease time %d from %s, EffectiveFor has another level's", seed, e.LeaseDefault, from)
 		}

@@ -349,17 +349,20 @@ func (x *Explanation) times() []Line {
 		return nil
 	}
 	e, levels := x.Trace.Effective, x.levels()
-	from := func(d lease.Seconds, set func(*config.Settings) bool) string {
-		return config.FormatSeconds(d) + " (" + config.Origin(levels, set) + ")"
+	usual := config.Origin(
+		x.timeLevels(e.LeaseDefault, func(l *config.LeaseTimes) *lease.Seconds { return l.Default }),
+		func(s *config.Settings) bool { return s.Lease.Default != nil })
+	bound := func(d lease.Seconds, written func(*config.LeaseTimes) *lease.Seconds) string {
+		return describeBound(x.timeLevels(d, written), d, written)
 	}
 	asked := "the client asks for none"
 	if b, _ := x.Query.Options.Get(codeLease); len(b) == 4 {
 		asked = "the client asks for " + config.FormatSeconds(lease.Seconds(binary.BigEndian.Uint32(b)))
 	}
-	text := fmt.Sprintf("%s: %s; default %s, from %s to %s", config.FormatSeconds(told), asked,
-		from(e.LeaseDefault, func(s *config.Settings) bool { return s.Lease.Default != nil }),
-		describeBound(levels, e.LeaseMin, func(l *config.LeaseTimes) *lease.Seconds { return l.Min }),
-		describeBound(levels, e.LeaseMax, func(l *config.LeaseTimes) *lease.Seconds { return l.Max }))
+	text := fmt.Sprintf("%s: %s; default %s (%s), from %s to %s", config.FormatSeconds(told), asked,
+		config.FormatSeconds(e.LeaseDefault), usual,
+		bound(e.LeaseMin, func(l *config.LeaseTimes) *lease.Seconds { return l.Min }),
+		bound(e.LeaseMax, func(l *config.LeaseTimes) *lease.Seconds { return l.Max }))
 	if b, _ := x.Query.Options.Get(codeLease); len(b) != 4 && told != e.LeaseDefault {
 		text += "; this is the remaining time of the lease or its booking"
 	}
@@ -372,6 +375,26 @@ func (x *Explanation) times() []Line {
 	timers := fmt.Sprintf("T1 at %s (%s), T2 at %s (%s)", timer(e.T1, e.T1After), config.Origin(levels, setsT1),
 		timer(e.T2, e.T2After), config.Origin(levels, setsT2))
 	return []Line{{"lease time", text}, {"timers", timers}}
+}
+
+// timeLevels returns the levels from which the lease time d comes. They omit the reservation if it sets a
+// longer time than the client gets with a substitute address.
+func (x *Explanation) timeLevels(d lease.Seconds, written func(*config.LeaseTimes) *lease.Seconds,
+) []config.Level {
+	g := &x.Trace.Granted
+	decision := x.Trace.Decision
+	all := decision.Config.Levels(g.Subnet, g.Pool, g.Reservation, decision.Classes)
+	outer := decision.Config.Levels(g.Subnet, g.Pool, nil, decision.Classes)
+	var reserved lease.Seconds
+	for _, l := range all[len(outer):] {
+		if t := written(&l.Settings.Lease); t != nil {
+			reserved = *t
+		}
+	}
+	if g.Pool != nil && reserved > d {
+		return outer
+	}
+	return all
 }
 
 // describeBound returns a minimum or maximum lease time with its level. With the form lease: 1h, the default
