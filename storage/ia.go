@@ -21,6 +21,10 @@ const needsLevel = "IPv6 needs feature level 3: upgrade all nodes to this releas
 // for more is only testing the limit.
 const iasPerMachine = 16
 
+// releasedPerMachine is the maximum number of released leases in one pool that do not count against
+// iasPerMachine. It bounds the work for a message, which reads all leases of its machine.
+const releasedPerMachine = 1024
+
 // fits reports whether address a or, if bits is not 0, the prefix a/bits matches the protocol and kind of the
 // client with Key k. a may be the zero Addr.
 func (s *State) fits(k lease.Key, a netip.Addr, bits uint8) bool {
@@ -120,17 +124,43 @@ func (c *linkClient) leasesOfMachine() []lease.Lease {
 }
 
 // tooManyIAs reports whether at least iasPerMachine other IAs of the machine have leases on the link.
+// Released leases do not count while their pool can spare them, because some clients draw a new IAID at each
+// start.
 func (c *linkClient) tooManyIAs() bool {
 	if !c.ia || !c.s.leases.MachineMayHave(c.key, iasPerMachine) {
 		return false
 	}
 	others := make(map[lease.Key]bool)
+	spare := make(map[*config.CompiledPool]uint64)
 	for _, l := range c.s.leases.ByClient(c.key.Device()) {
-		if l.Client != c.key && l.FreeFrom() > c.s.clock && c.link.Contains(l.Addr) {
+		if l.Client != c.key && l.FreeFrom() > c.s.clock && c.link.Contains(l.Addr) && !c.s.spares(&l, spare) {
 			others[l.Client] = true
 		}
 	}
 	return len(others) >= iasPerMachine
+}
+
+// spares reports whether l is released, and its pool can spare it. A pool that is less than half in use can
+// spare a tenth of its size for one machine. left holds the number of leases that each pool can still spare
+// for the machine of l, and spares updates it.
+func (s *State) spares(l *lease.Lease, left map[*config.CompiledPool]uint64) bool {
+	if l.Status != lease.Released || s.before(feature.ReleasedIAs) {
+		return false
+	}
+	sub, ok := s.config.SubnetOf(l.Addr)
+	if !ok {
+		return false
+	}
+	pool, ok := sub.PoolOf(l.Addr)
+	if !ok {
+		return false
+	}
+	n, known := left[pool]
+	if !known && s.use(pool) < 500 {
+		n = min(s.sizeOf(pool)/10, releasedPerMachine)
+	}
+	left[pool] = n - min(n, 1)
+	return n > 0
 }
 
 // reservedUnit returns the address or the prefix that is reserved for the client.

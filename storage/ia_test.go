@@ -338,3 +338,47 @@ type claim struct {
 	what  netip.Prefix
 	until int64
 }
+
+// A machine draws a new IAID at each start. It gets leases until it has taken its part of the pool.
+func TestBind_V6_ReleasedIAs(t *testing.T) {
+	const tries = 200
+	for name, c := range map[string]struct {
+		level    uint32
+		subnet   *config.CompiledSubnet
+		others   byte
+		releases bool
+		want     int
+	}{
+		"a large pool":      {Level, hosts("2001:db8:67::/64"), 0, true, tries},
+		"256 prefixes":      {Level, delegated("2001:db8:1000::/48", 56), 0, true, iasPerMachine + 25},
+		"a half-full pool":  {Level, delegated("2001:db8:1000::/48", 56), 128, true, iasPerMachine},
+		"without a release": {Level, hosts("2001:db8:67::/64"), 0, false, iasPerMachine},
+		"an older level":    {feature.ReleasedIAs - 1, hosts("2001:db8:67::/64"), 0, true, iasPerMachine},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorldAt(t, c.level, office())
+			w.serve6(c.subnet)
+			ia := host
+			if c.subnet.Delegates {
+				ia = router
+			}
+			for n := range c.others {
+				w.must(rapid6(ia(n+2), "", 0))
+			}
+			got := 0
+			for iaid := range uint32(tries) {
+				r := w.do(rapid6(ia(1, iaid), "", 0))
+				if r.Refusal != Granted {
+					break
+				}
+				got++
+				if l := r.Lease; c.releases {
+					w.must(Release{Key: l.Client, Addr: l.Addr, Bits: l.Bits})
+				}
+			}
+			if got != c.want {
+				t.Errorf("%d starts got a lease, want %d", got, c.want)
+			}
+		})
+	}
+}

@@ -182,4 +182,6 @@ const (
 	// Substitutes limits the lease time of a pool address to that of its pool, if the client has a reserved
 	// address that it cannot get.
 	Substitutes = 11
+	// ReleasedIAs does not count the released IAs of a machine against its limit while their pool has room.
+	ReleasedIAs = 11
 )
