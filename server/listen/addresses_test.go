@@ -2,6 +2,7 @@ package listen
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"testing"
 
@@ -47,10 +48,21 @@ func TestLastingAddresses6(t *testing.T) {
 	if got, want := fmt.Sprint(all.lastingAddresses6()), "[2001:db8::2 2001:db8::3]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if !all.same(tableWith(map[string]int{"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_PERMANENT})) {
+	if got, want := fmt.Sprint(all.singleAddresses6()), "map[2001:db8::1:5:]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	static := map[string]int{
+		"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_PERMANENT,
+		"2001:db8::1:5/128": unix.IFA_F_PERMANENT,
+	}
+	if !all.same(tableWith(static)) {
 		t.Error("the end of a temporary address is reported as a change")
 	}
-	if all.same(tableWith(map[string]int{"2001:db8::2/64": unix.IFA_F_PERMANENT})) {
-		t.Error("the end of a lasting address is not reported as a change")
+	for gone := range static {
+		rest := maps.Clone(static)
+		delete(rest, gone)
+		if all.same(tableWith(rest)) {
+			t.Errorf("the end of the lasting address %s is not reported as a change", gone)
+		}
 	}
 }

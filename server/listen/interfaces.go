@@ -2,6 +2,7 @@ package listen
 
 import (
 	"errors"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -39,7 +40,8 @@ type link struct {
 
 	linkLocal netip.Addr     // a usable link-local IPv6 address; may be invalid
 	prefixes6 []netip.Prefix // all IPv6 addresses with their prefix lengths, except link-local ones
-	lasting6  []netip.Addr   // the addresses among prefixes6 for which isLasting is true
+	lasting6  []netip.Addr   // the addresses among prefixes6 for which isLasting is true, except single6
+	single6   []netip.Addr   // the lasting addresses with the length /128
 	speaks6   bool           // has an IPv6 address, even if only a link-local one
 	served6   bool           // DHCPv6 clients are served
 
@@ -189,7 +191,8 @@ func (t *table) ingressOf(from unix.Sockaddr) (on *link, drop string) {
 // same reports whether two tables look the same to users of the listener. Only lasting IPv6 addresses count,
 // because the others change on their own and are not reported.
 func (t *table) same(o *table) bool {
-	if !slices.Equal(t.lastingAddresses6(), o.lastingAddresses6()) {
+	if !slices.Equal(t.lastingAddresses6(), o.lastingAddresses6()) ||
+		!maps.Equal(t.singleAddresses6(), o.singleAddresses6()) {
 		return false
 	}
 	return slices.EqualFunc(t.sorted, o.sorted, func(a, b *link) bool {
@@ -328,7 +331,11 @@ func (t *table) add(a netlink.Addr) {
 		} else if a.Flags&unix.IFA_F_TENTATIVE == 0 {
 			l.linkLocal = addr
 		}
-		if isLasting(addr, bits, a.Flags) {
+		switch {
+		case !isLasting(addr, a.Flags):
+		case bits == addr.BitLen():
+			l.single6 = append(l.single6, addr)
+		default:
 			l.lasting6 = append(l.lasting6, addr)
 		}
 		return
@@ -347,10 +354,26 @@ func (t *table) add(a netlink.Addr) {
 
 // isLasting reports whether the cluster should keep an IPv6 address of this machine from clients, because it
 // is static. Temporary addresses (RFC 8981) would cause log entries all the time, and the machine would lose
-// a lease of its own cluster at every renewal. A DHCPv6 client adds its address with a lifetime, or as a
-// /128.
-func isLasting(a netip.Addr, bits, flags int) bool {
-	return a.IsGlobalUnicast() && bits < a.BitLen() && flags&unix.IFA_F_PERMANENT != 0
+// a lease of its own cluster at every renewal. Most DHCPv6 clients add their address with a lifetime.
+func isLasting(a netip.Addr, flags int) bool {
+	return a.IsGlobalUnicast() && flags&unix.IFA_F_PERMANENT != 0
+}
+
+// singleAddresses6 implements Listener.SingleAddresses6.
+func (t *table) singleAddresses6() map[netip.Addr]string {
+	out := make(map[netip.Addr]string)
+	for _, l := range t.sorted {
+		if !l.served && !l.served6 {
+			continue
+		}
+		for _, a := range l.single6 {
+			out[a] = ""
+			if l.ethernet {
+				out[a] = string(l.mac[:])
+			}
+		}
+	}
+	return out
 }
 
 // lastingAddresses6 implements Listener.LastingAddresses6.

@@ -322,15 +322,21 @@ func (l *Listener) Addresses6() (out []netip.Addr) {
 	return out
 }
 
-// LastingAddresses6 returns the static addresses among Addresses6, in ascending order.
+// LastingAddresses6 returns the static addresses among Addresses6, in ascending order. It omits those of
+// SingleAddresses6.
 func (l *Listener) LastingAddresses6() []netip.Addr { return l.links.now().lastingAddresses6() }
+
+// SingleAddresses6 returns the addresses among Addresses6 that have the length /128 and no lifetime. They are
+// static, or a DHCPv6 client has added them. The values are the Ethernet addresses of their interfaces in raw
+// octets, or empty for other kinds of interfaces.
+func (l *Listener) SingleAddresses6() map[netip.Addr]string { return l.links.now().singleAddresses6() }
 
 // Reached returns the IPv4 addresses on which this node receives requests: Addresses, plus anycast and
 // service addresses.
 func (l *Listener) Reached() []netip.Addr { return l.links.now().reachedAddresses() }
 
-// Changed returns a channel that receives at least one value after the result of Addresses or
-// LastingAddresses6 has changed.
+// Changed returns a channel that receives at least one value after the result of Addresses,
+// LastingAddresses6 or SingleAddresses6 has changed.
 func (l *Listener) Changed() <-chan struct{} { return l.changed }
 
 // watchLinks keeps the table of interfaces up to date until ctx ends.

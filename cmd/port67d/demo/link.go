@@ -219,6 +219,9 @@ func (*Link) Addresses6() []netip.Addr { return nil }
 // LastingAddresses6 returns nothing, like Addresses6.
 func (*Link) LastingAddresses6() []netip.Addr { return nil }
 
+// SingleAddresses6 returns nothing, like Addresses6.
+func (*Link) SingleAddresses6() map[netip.Addr]string { return nil }
+
 // Reached returns the same as Addresses.
 func (l *Link) Reached() []netip.Addr { return l.Addresses() }
 

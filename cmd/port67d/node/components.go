@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"port67/internal/wallclock"
+	"port67/storage"
 )
 
 // lifecycle returns the node's components, grouped by the order in which they stop.
@@ -71,11 +72,18 @@ func (n *Node) forgetOldSigns(ctx context.Context) error {
 // identifiers, and no client may get them.
 func (n *Node) followAddresses(ctx context.Context) error {
 	for {
+		own := n.ownAddresses()
+		var again <-chan time.Time
+		if single := n.listener.SingleAddresses6(); len(single) > 0 {
+			n.cluster.Read(func(v storage.View) { own = append(own, notLeased(v, single)...) })
+			again = time.After(lookEvery) // The leases change without notice.
+		}
+		n.cluster.SetAddresses(own)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-n.listener.Changed():
-			n.cluster.SetAddresses(n.ownAddresses())
+		case <-again:
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"port67/server/listen"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/membership/condition"
 )
 
@@ -37,6 +38,7 @@ type ClientListener interface {
 	Addresses() []netip.Addr
 	Addresses6() []netip.Addr
 	LastingAddresses6() []netip.Addr
+	SingleAddresses6() map[netip.Addr]string
 	Reached() []netip.Addr
 	Routed() []netip.Addr
 	Changed() <-chan struct{}
@@ -156,9 +158,25 @@ func (n *Node) withServiceLinks(c condition.Member, all []netip.Addr) condition.
 	return c
 }
 
-// ownAddresses returns the addresses that the node reports to the cluster.
+// ownAddresses returns the addresses that the node reports to the cluster, whatever leases exist.
 func (n *Node) ownAddresses() []netip.Addr {
 	return slices.Concat(n.listener.Addresses(), n.listener.LastingAddresses6())
+}
+
+// notLeased returns the static addresses among single, the result of SingleAddresses6, in ascending order. It
+// omits an address that the cluster has leased to the card of its interface, or to an unknown card, because
+// the machine would lose that lease if the node reported the address.
+func notLeased(v storage.View, single map[netip.Addr]string) (out []netip.Addr) {
+	for a, card := range single {
+		l, _ := v.Lease(a)
+		running := l.Status == lease.Bound && l.Bits == 0 && l.FreeFrom() > v.Clock()
+		otherCard := card != "" && l.CHAddr != "" && l.CHAddr != card
+		if !running || otherCard {
+			out = append(out, a)
+		}
+	}
+	slices.SortFunc(out, netip.Addr.Compare)
+	return out
 }
 
 // holdingCondition implements cluster.Options.Condition.

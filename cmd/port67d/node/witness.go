@@ -39,6 +39,7 @@ func (noClients) Stuck() error                                 { return nil }
 func (noClients) Attached() []dhcp.Ingress                     { return nil }
 func (noClients) Uplinks() map[string][]netip.Addr             { return nil }
 func (noClients) LastingAddresses6() []netip.Addr              { return nil }
+func (noClients) SingleAddresses6() map[netip.Addr]string      { return nil }
 func (noClients) Routed() []netip.Addr                         { return nil }
 func (noClients) Unheard(netip.Addr) string                    { return "" }
 
