@@ -279,8 +279,8 @@ func (s *State) setLevel(level uint32) Result {
 		pinnedBefore = s.allPinned()
 		s.serials.ChangedAll()
 	}
-	if s.reaches(feature.NameClaims, level) {
-		s.serials.ChangedAll() // A name no longer resolves to several cards of one client.
+	if s.reaches(feature.NameClaims, level) || s.reaches(feature.RoutedNames, level) {
+		s.serials.ChangedAll() // A name may resolve to other cards of its host.
 	}
 	s.raiseLevel(level)
 	s.recompile()

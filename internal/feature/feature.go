@@ -184,4 +184,6 @@ const (
 	Substitutes = 11
 	// ReleasedIAs does not count the released IAs of a machine against its limit while their pool has room.
 	ReleasedIAs = 11
+	// RoutedNames prefers, among the network cards of one DUID, a subnet with a router for the host's DNS name.
+	RoutedNames = 11
 )

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -26,6 +27,9 @@ func claimOf(name string, l *lease.Lease) claim {
 // protocol are ignored. So are the addresses of the winner's other network cards.
 func (s *Basis) winners(all []claim) (out []netip.Addr) {
 	last := newest(all, func(*claim) bool { return true })
+	if len(all) > 1 && s.routers {
+		last = cmp.Or(s.routedInstead(all, last), last)
+	}
 	for _, is4 := range []bool{true, false} {
 		lead := last
 		if last != nil && last.addr.Is4() != is4 {
@@ -39,6 +43,44 @@ func (s *Basis) winners(all []claim) (out []netip.Addr) {
 		}
 	}
 	return out
+}
+
+// routedInstead returns the latest claim of the host of last in a subnet with a router, if the card of last
+// is in a subnet without one, such as a storage network. Otherwise it returns nil. Only IPv4 has routers in
+// the configuration, and a card may send its DUID in only one protocol.
+func (s *Basis) routedInstead(all []claim, last *claim) *claim {
+	onCard := func(c *claim) bool { return c == last || c.chaddr != "" && c.chaddr == last.chaddr }
+	four := newest(all, func(c *claim) bool { return onCard(c) && c.addr.Is4() })
+	host := newest(all, func(c *claim) bool { return onCard(c) && c.client.DUID() != "" })
+	if four == nil || host == nil || s.hasRouter(four.addr) {
+		return nil
+	}
+	ofHost := func(c *claim) bool { return c.client.DUID() == host.client.DUID() }
+	cards := make(map[string]bool)
+	for i := range all {
+		if c := &all[i]; ofHost(c) && c.chaddr != "" {
+			cards[c.chaddr] = true
+		}
+	}
+	return newest(all, func(c *claim) bool {
+		return c.addr.Is4() && (ofHost(c) || cards[c.chaddr]) && s.hasRouter(c.addr)
+	})
+}
+
+// The options that give a client its default route.
+const optRouters, optClasslessRoutes = 3, 121
+
+// hasRouter reports whether the subnet or the pool of a gives its clients a default route.
+func (s *Basis) hasRouter(a netip.Addr) bool {
+	sub, ok := s.config.SubnetOf(a)
+	if !ok {
+		return false
+	}
+	pool, _ := sub.PoolOf(a)
+	e := s.config.EffectiveFor(sub, pool, nil, nil)
+	routers, _ := e.Option(optRouters)
+	routes, _ := e.Option(optClasslessRoutes)
+	return len(routers) > 0 && !e.NeverSend[optRouters] || config.HasDefaultRoute(routes)
 }
 
 // newest returns the most recent claim for which meant is true, or nil.

@@ -40,13 +40,15 @@ type Basis struct {
 	nodes   []storage.Node // without removed nodes
 	devices bool           // see storage.View.NamesDevices
 	claims  bool           // the cluster has feature.NameClaims
+	routers bool           // the cluster has feature.RoutedNames
 }
 
 // BasisOf returns the current Basis.
 func BasisOf(v storage.View) *Basis {
 	nodes := slices.DeleteFunc(v.Nodes(), func(n storage.Node) bool { return n.Removed })
 	claims := v.Level() >= feature.NameClaims
-	return &Basis{v.Config(), v.Reservations(), v.Clock(), nodes, v.NamesDevices(), claims}
+	routers := v.Level() >= feature.RoutedNames
+	return &Basis{v.Config(), v.Reservations(), v.Clock(), nodes, v.NamesDevices(), claims, routers}
 }
 
 // Nodes returns the members of the cluster. The caller must not modify them.
