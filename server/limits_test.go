@@ -64,7 +64,7 @@ func TestServe4_W_053_OffersThroughTheLogAreLimited(t *testing.T) {
 	for i := range others.Owners {
 		others.Owners[i] = "n2"
 	}
-	others.Owners[0] = "n1"
+	others.Owners[1] = "n1"
 	var limited config.Config
 	s.Read(func(v storage.View) { limited = *v.Config().Config })
 	limited.Limits.Strangers = &config.Rate{PerSecond: 20, Burst: 20}

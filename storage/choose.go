@@ -64,9 +64,10 @@ func (s *State) link(name string) (*config.Link, bool) {
 
 // choose returns the address for the client, by reservation first and then by the rules of RFC 2131 §4.3.1
 // (V4-100 … V4-104). The order is: reserved, held, held before, taken over from the same machine, one of
-// wishes, held before by the same machine, free in the buckets in owned (nil: all buckets), declined by the
-// client. An address in taken is skipped unless it is reserved or booked for the client. A router that asks
-// for a length gets its own prefix only if no other prefix fits better (V6-100).
+// wishes, held before by the same machine, free in the buckets in owned (nil: all buckets), an edge (only if
+// owned is nil), declined by the client. An address in taken is skipped unless it is reserved or booked for
+// the client. A router that asks for a length gets its own prefix only if no other prefix fits better
+// (V6-100).
 func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
 	c.s.trace.begins(owned)
@@ -75,7 +76,7 @@ func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *
 	}
 	c.passedReserved()
 	held := c.leases()
-	if a, ok := c.own(held, taken); ok {
+	if a, ok := c.own(c.s.withoutOfferedEdges(held), taken); ok {
 		if better, ok := c.nearerToHint(a, wishes, owned, taken); ok {
 			return better, true
 		}
@@ -86,6 +87,9 @@ func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *
 		return a, true
 	}
 	for _, a := range wishes {
+		if c.s.wasOfferedEdge(held, a) { // The answering node repeats its offer as a wish.
+			continue
+		}
 		sub, ok := c.subnet(a)
 		if !ok || c.in(taken, sub, a) || c.hasDeclined(sub, a) {
 			c.passed(RungAsked, sub, a)
@@ -96,14 +100,24 @@ func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *
 		}
 		c.passed(RungAsked, sub, a)
 	}
-	if a, ok := c.lastOfHardware(ofHardware, taken); ok {
+	if a, ok := c.lastOfHardware(c.s.withoutOfferedEdges(ofHardware), taken); ok {
 		return a, true
 	}
 	if c.s.before(feature.Restore) && c.s.recovering() { // All pools share one recovery.
 		return netip.Addr{}, false
 	}
-	if a, ok := c.anyFree(owned, taken, c.outOfService(held)); ok {
+	first := c.s.firstChoice(owned, c.ia)
+	if a, ok := c.anyFree(&first, taken, c.outOfService(held)); ok {
 		return c.took(RungFree, a), true
+	}
+	if owned != nil && len(held) == 0 {
+		return netip.Addr{}, false
+	}
+	if a, rung, ok := c.edge(held, taken); ok {
+		if owned != nil { // The share of another node may have a better address.
+			return netip.Addr{}, false
+		}
+		return c.took(rung, a), true
 	}
 	if a, ok := c.declinedFirst(held, taken); ok {
 		return c.took(RungOwn, a), true

@@ -15,6 +15,7 @@
 //	identity.go entitle.go  a client's identity and leases; the addresses that it is entitled to
 //	choose.go               the choice of an address for a client
 //	move.go                 the next address of a client that must leave its address
+//	edges.go                addresses that end in .0 or .255, which are chosen last
 //	booking.go quota.go     the length of a booking; limits on the number of leases
 //	terms.go machines.go    firm and revocable leases; proof that two machines use one address
 //	cards.go                one client on several network cards

@@ -52,6 +52,8 @@ func (v View) Held(k lease.Key) []lease.Lease { return v.s.leases.ByClient(k) }
 // owned; the other rules ignore buckets. An address in taken is skipped unless it is reserved or still booked
 // for the client, which takes precedence over an offer to another client.
 //
+// A free address that ends in .0 or .255 is in no share, so it is returned only if owned is nil.
+//
 // The possible refusals are NoSuchLink, Exhausted and OverLimit. The result is only a proposal, because only
 // the log assigns addresses.
 func (v View) Suitable(c Client, link string, asked netip.Addr, owned *lease.BucketSet,
@@ -70,15 +72,19 @@ func (v View) SuitableIA(c Client, link string, wish netip.Addr, bits uint8, own
 }
 
 // FreeIn returns an address of pool p that is free at the view's clock, is in a bucket in owned, and is not
-// in taken. It is the address that a client would be offered if its search began at from. The result is false
-// if there is none.
+// in taken. It is the address that a client would be offered if its search began at from. If owned is nil,
+// every free address counts, even one that is offered last. The result is false if there is none.
 func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
 	if v.s.isClosed(p) {
 		return netip.Addr{}, false
 	}
+	buckets := lease.AllBuckets()
+	if owned != nil {
+		buckets = v.s.firstChoice(owned, p.Range.First.Is6())
+	}
 	return v.s.leases.Free(lease.FreeQuery{
-		Ranges: p.Ranges, Bits: p.Length, Start: from, Buckets: *owned, Early: p.Subnet.EarlyReuse, Beside: taken,
+		Ranges: p.Ranges, Bits: p.Length, Start: from, Buckets: buckets, Early: p.Subnet.EarlyReuse, Beside: taken,
 		Reserved: v.s.reservations.Taken(), Taken: v.s.isShut, Now: v.s.clock,
 	})
 }
@@ -396,6 +402,13 @@ const (
 func (t *Trace) begins(owned *lease.BucketSet) {
 	if t != nil {
 		t.Searches, t.Everywhere, t.Steps = t.Searches+1, owned == nil, nil
+	}
+}
+
+// forgetPools removes the steps for pools, before the search visits the pools again.
+func (t *Trace) forgetPools() {
+	if t != nil {
+		t.Steps = slices.DeleteFunc(t.Steps, func(s Step) bool { return s.Pool != nil })
 	}
 }
 

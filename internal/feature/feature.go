@@ -186,4 +186,6 @@ const (
 	ReleasedIAs = 11
 	// RoutedNames prefers, among the network cards of one DUID, a subnet with a router for the host's DNS name.
 	RoutedNames = 11
+	// EdgesLast chooses a free IPv4 address that ends in .0 or .255 only if the link has no other.
+	EdgesLast = 11
 )

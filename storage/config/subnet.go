@@ -152,7 +152,7 @@ var subnetKeys = slices.Concat(
 		{
 			Key: Key{Name: "allocation", Default: "spread", Text: "The order in which free addresses are " +
 				"assigned. `spread` distributes clients across the addresses of a pool, and `lowest` " +
-				"assigns a pool's lower addresses first."},
+				"assigns a pool's lower addresses first. IPv4 addresses that end in .0 or .255 come last."},
 			field: plain(oneOf(AllocationSpread, AllocationLowest), func(s *Subnet) *Allocation {
 				return &s.Allocation
 			}),

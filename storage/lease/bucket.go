@@ -63,6 +63,14 @@ type BucketSet [4]uint64
 // AllBuckets returns the set of every bucket.
 func AllBuckets() BucketSet { return BucketSet{^uint64(0), ^uint64(0), ^uint64(0), ^uint64(0)} }
 
+// EdgeBuckets returns the buckets of the IPv4 addresses that end in .0 or .255.
+func EdgeBuckets() BucketSet { return BucketSet{1, 0, 0, 1 << 63} }
+
+// Without returns the buckets of s that are not in o.
+func (s *BucketSet) Without(o BucketSet) BucketSet {
+	return BucketSet{s[0] &^ o[0], s[1] &^ o[1], s[2] &^ o[2], s[3] &^ o[3]}
+}
+
 // Add puts b into s.
 func (s *BucketSet) Add(b uint8) { s[b>>6] |= 1 << (b & 63) }
 

@@ -101,12 +101,11 @@ func (s *Shortage) Waits() bool { return s.waits }
 
 // countOffers counts the free addresses as offered if all of them are in offered.
 func (s *Shortage) countOffers(v storage.View, offered *lease.Space) {
-	all := lease.AllBuckets()
 	for _, p := range s.open {
 		if slices.Contains(s.full, p) {
 			continue
 		}
-		if _, ok := v.FreeIn(p, p.Range.First, &all, offered); ok {
+		if _, ok := v.FreeIn(p, p.Range.First, nil, offered); ok {
 			return
 		}
 	}
