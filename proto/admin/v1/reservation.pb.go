@@ -197,7 +197,7 @@ type Reservation struct {
 	// settings is read-only. It contains the options, boot fields and user context of a record, as JSON in the
 	// cluster's stored form. Programs should only pass it on, to the field settings of a request.
 	Settings string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
-	// blocked is read-only. It is set if the reserved device cannot get the address now.
+	// blocked is read-only. It is set if the reserved device cannot get the address or the prefix now.
 	Blocked       *BlockedAddress `protobuf:"bytes,200,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -415,11 +415,12 @@ func (x *Reservation) GetBlocked() *BlockedAddress {
 	return nil
 }
 
-// BlockedAddress says why a reserved device cannot get its address, of either IP version.
+// BlockedAddress says why a reserved device cannot get its address, of either IP version, or its prefix.
 type BlockedAddress struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Address string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	Cause   BlockCause             `protobuf:"varint,2,opt,name=cause,proto3,enum=port67.admin.v1.BlockCause" json:"cause,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// address is an address, or a delegated prefix with its length.
+	Address string     `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Cause   BlockCause `protobuf:"varint,2,opt,name=cause,proto3,enum=port67.admin.v1.BlockCause" json:"cause,omitempty"`
 	// holder is the client for which the address is booked: its hardware address or, if that does not tell it
 	// from the reserved device, its key. client is the key, as in Lease. Both are empty for a wait.
 	Holder string `protobuf:"bytes,3,opt,name=holder,proto3" json:"holder,omitempty"`
@@ -436,7 +437,10 @@ type BlockedAddress struct {
 	HolderBound bool `protobuf:"varint,9,opt,name=holder_bound,json=holderBound,proto3" json:"holder_bound,omitempty"`
 	// missing_nodes lists the members that are not responding. old_device_gone is refused unless without_nodes
 	// names them.
-	MissingNodes  []string `protobuf:"bytes,10,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	MissingNodes []string `protobuf:"bytes,10,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	// blocked_prefix is set only in Reservation.blocked, if the reservation's prefix is blocked as well as its
+	// address.
+	BlockedPrefix *BlockedAddress `protobuf:"bytes,11,opt,name=blocked_prefix,json=blockedPrefix,proto3" json:"blocked_prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -537,6 +541,13 @@ func (x *BlockedAddress) GetHolderBound() bool {
 func (x *BlockedAddress) GetMissingNodes() []string {
 	if x != nil {
 		return x.MissingNodes
+	}
+	return nil
+}
+
+func (x *BlockedAddress) GetBlockedPrefix() *BlockedAddress {
+	if x != nil {
+		return x.BlockedPrefix
 	}
 	return nil
 }
@@ -777,7 +788,7 @@ type CreateReservationRequest struct {
 	// address. Its lease is then deleted as by force in DeleteLeaseRequest, which needs the same rights and
 	// members. These are checked before anything is changed. If the deletion fails nevertheless, the error says
 	// how to finish. If the statement may be about another device than the holder, the lease stays, and a warning
-	// names the holder.
+	// names the holder. A reserved prefix is freed like an address.
 	OldDeviceGone bool `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
 	// without_nodes is as in DeleteLeaseRequest. It needs old_device_gone.
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
@@ -983,7 +994,7 @@ type UpdateReservationRequest struct {
 	Settings string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	// old_device_gone and without_nodes are as in CreateReservationRequest. With old_device_gone, update_mask
 	// may be empty. The call then only frees the address, even if a source owns the record. If key is that
-	// address, the statement covers any holder. With a new card, it covers only the old card.
+	// address or prefix, the statement covers any holder. With a new card, it covers only the old card.
 	OldDeviceGone bool     `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
 	// both_families applies a change of hardware, and old_device_gone, also to the device's reservation in the
@@ -2216,7 +2227,7 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\ablocked\x18\xc8\x01 \x01(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe5\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xad\x03\n" +
 	"\x0eBlockedAddress\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x121\n" +
 	"\x05cause\x18\x02 \x01(\x0e2\x1b.port67.admin.v1.BlockCauseR\x05cause\x12\x16\n" +
@@ -2229,7 +2240,8 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\rother_address\x18\b \x01(\tR\fotherAddress\x12!\n" +
 	"\fholder_bound\x18\t \x01(\bR\vholderBound\x12#\n" +
 	"\rmissing_nodes\x18\n" +
-	" \x03(\tR\fmissingNodes\"O\n" +
+	" \x03(\tR\fmissingNodes\x12F\n" +
+	"\x0eblocked_prefix\x18\v \x01(\v2\x1f.port67.admin.v1.BlockedAddressR\rblockedPrefix\"O\n" +
 	"\x0eFreedAddresses\x12=\n" +
 	"\taddresses\x18\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\taddresses\"\xf1\x01\n" +
 	"\x17ListReservationsRequest\x12\x1b\n" +
@@ -2435,46 +2447,47 @@ var file_admin_v1_reservation_proto_depIdxs = []int32{
 	3,  // 5: port67.admin.v1.Reservation.blocked:type_name -> port67.admin.v1.BlockedAddress
 	0,  // 6: port67.admin.v1.BlockedAddress.cause:type_name -> port67.admin.v1.BlockCause
 	25, // 7: port67.admin.v1.BlockedAddress.until_time:type_name -> google.protobuf.Timestamp
-	3,  // 8: port67.admin.v1.FreedAddresses.addresses:type_name -> port67.admin.v1.BlockedAddress
-	2,  // 9: port67.admin.v1.ListReservationsResponse.reservations:type_name -> port67.admin.v1.Reservation
-	2,  // 10: port67.admin.v1.CreateReservationRequest.reservation:type_name -> port67.admin.v1.Reservation
-	2,  // 11: port67.admin.v1.CreateReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
-	4,  // 12: port67.admin.v1.CreateReservationResponse.freed:type_name -> port67.admin.v1.FreedAddresses
-	2,  // 13: port67.admin.v1.UpdateReservationRequest.reservation:type_name -> port67.admin.v1.Reservation
-	26, // 14: port67.admin.v1.UpdateReservationRequest.update_mask:type_name -> google.protobuf.FieldMask
-	2,  // 15: port67.admin.v1.UpdateReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
-	4,  // 16: port67.admin.v1.UpdateReservationResponse.freed:type_name -> port67.admin.v1.FreedAddresses
-	2,  // 17: port67.admin.v1.UpdateReservationResponse.other_family:type_name -> port67.admin.v1.Reservation
-	12, // 18: port67.admin.v1.ChangeReservationsRequest.changes:type_name -> port67.admin.v1.ReservationChange
-	2,  // 19: port67.admin.v1.ReservationChange.reservation:type_name -> port67.admin.v1.Reservation
-	2,  // 20: port67.admin.v1.ChangeReservationsResponse.reservations:type_name -> port67.admin.v1.Reservation
-	14, // 21: port67.admin.v1.ChangeReservationsResponse.problems:type_name -> port67.admin.v1.ReservationProblem
-	17, // 22: port67.admin.v1.ImportReservationsResponse.columns:type_name -> port67.admin.v1.ImportedColumn
-	18, // 23: port67.admin.v1.ImportReservationsResponse.rows:type_name -> port67.admin.v1.ImportedRow
-	4,  // 24: port67.admin.v1.ImportReservationsResponse.freed:type_name -> port67.admin.v1.FreedAddresses
-	3,  // 25: port67.admin.v1.ImportReservationsResponse.blocked:type_name -> port67.admin.v1.BlockedAddress
-	1,  // 26: port67.admin.v1.ImportedRow.result:type_name -> port67.admin.v1.ImportedRowResult
-	2,  // 27: port67.admin.v1.ImportedRow.reservation:type_name -> port67.admin.v1.Reservation
-	19, // 28: port67.admin.v1.ImportedRow.changes:type_name -> port67.admin.v1.FieldChange
-	20, // 29: port67.admin.v1.ImportedRow.problems:type_name -> port67.admin.v1.ColumnProblem
-	2,  // 30: port67.admin.v1.DeleteReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
-	5,  // 31: port67.admin.v1.ReservationService.ListReservations:input_type -> port67.admin.v1.ListReservationsRequest
-	7,  // 32: port67.admin.v1.ReservationService.CreateReservation:input_type -> port67.admin.v1.CreateReservationRequest
-	9,  // 33: port67.admin.v1.ReservationService.UpdateReservation:input_type -> port67.admin.v1.UpdateReservationRequest
-	21, // 34: port67.admin.v1.ReservationService.DeleteReservation:input_type -> port67.admin.v1.DeleteReservationRequest
-	11, // 35: port67.admin.v1.ReservationService.ChangeReservations:input_type -> port67.admin.v1.ChangeReservationsRequest
-	15, // 36: port67.admin.v1.ReservationService.ImportReservations:input_type -> port67.admin.v1.ImportReservationsRequest
-	6,  // 37: port67.admin.v1.ReservationService.ListReservations:output_type -> port67.admin.v1.ListReservationsResponse
-	8,  // 38: port67.admin.v1.ReservationService.CreateReservation:output_type -> port67.admin.v1.CreateReservationResponse
-	10, // 39: port67.admin.v1.ReservationService.UpdateReservation:output_type -> port67.admin.v1.UpdateReservationResponse
-	22, // 40: port67.admin.v1.ReservationService.DeleteReservation:output_type -> port67.admin.v1.DeleteReservationResponse
-	13, // 41: port67.admin.v1.ReservationService.ChangeReservations:output_type -> port67.admin.v1.ChangeReservationsResponse
-	16, // 42: port67.admin.v1.ReservationService.ImportReservations:output_type -> port67.admin.v1.ImportReservationsResponse
-	37, // [37:43] is the sub-list for method output_type
-	31, // [31:37] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	3,  // 8: port67.admin.v1.BlockedAddress.blocked_prefix:type_name -> port67.admin.v1.BlockedAddress
+	3,  // 9: port67.admin.v1.FreedAddresses.addresses:type_name -> port67.admin.v1.BlockedAddress
+	2,  // 10: port67.admin.v1.ListReservationsResponse.reservations:type_name -> port67.admin.v1.Reservation
+	2,  // 11: port67.admin.v1.CreateReservationRequest.reservation:type_name -> port67.admin.v1.Reservation
+	2,  // 12: port67.admin.v1.CreateReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
+	4,  // 13: port67.admin.v1.CreateReservationResponse.freed:type_name -> port67.admin.v1.FreedAddresses
+	2,  // 14: port67.admin.v1.UpdateReservationRequest.reservation:type_name -> port67.admin.v1.Reservation
+	26, // 15: port67.admin.v1.UpdateReservationRequest.update_mask:type_name -> google.protobuf.FieldMask
+	2,  // 16: port67.admin.v1.UpdateReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
+	4,  // 17: port67.admin.v1.UpdateReservationResponse.freed:type_name -> port67.admin.v1.FreedAddresses
+	2,  // 18: port67.admin.v1.UpdateReservationResponse.other_family:type_name -> port67.admin.v1.Reservation
+	12, // 19: port67.admin.v1.ChangeReservationsRequest.changes:type_name -> port67.admin.v1.ReservationChange
+	2,  // 20: port67.admin.v1.ReservationChange.reservation:type_name -> port67.admin.v1.Reservation
+	2,  // 21: port67.admin.v1.ChangeReservationsResponse.reservations:type_name -> port67.admin.v1.Reservation
+	14, // 22: port67.admin.v1.ChangeReservationsResponse.problems:type_name -> port67.admin.v1.ReservationProblem
+	17, // 23: port67.admin.v1.ImportReservationsResponse.columns:type_name -> port67.admin.v1.ImportedColumn
+	18, // 24: port67.admin.v1.ImportReservationsResponse.rows:type_name -> port67.admin.v1.ImportedRow
+	4,  // 25: port67.admin.v1.ImportReservationsResponse.freed:type_name -> port67.admin.v1.FreedAddresses
+	3,  // 26: port67.admin.v1.ImportReservationsResponse.blocked:type_name -> port67.admin.v1.BlockedAddress
+	1,  // 27: port67.admin.v1.ImportedRow.result:type_name -> port67.admin.v1.ImportedRowResult
+	2,  // 28: port67.admin.v1.ImportedRow.reservation:type_name -> port67.admin.v1.Reservation
+	19, // 29: port67.admin.v1.ImportedRow.changes:type_name -> port67.admin.v1.FieldChange
+	20, // 30: port67.admin.v1.ImportedRow.problems:type_name -> port67.admin.v1.ColumnProblem
+	2,  // 31: port67.admin.v1.DeleteReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
+	5,  // 32: port67.admin.v1.ReservationService.ListReservations:input_type -> port67.admin.v1.ListReservationsRequest
+	7,  // 33: port67.admin.v1.ReservationService.CreateReservation:input_type -> port67.admin.v1.CreateReservationRequest
+	9,  // 34: port67.admin.v1.ReservationService.UpdateReservation:input_type -> port67.admin.v1.UpdateReservationRequest
+	21, // 35: port67.admin.v1.ReservationService.DeleteReservation:input_type -> port67.admin.v1.DeleteReservationRequest
+	11, // 36: port67.admin.v1.ReservationService.ChangeReservations:input_type -> port67.admin.v1.ChangeReservationsRequest
+	15, // 37: port67.admin.v1.ReservationService.ImportReservations:input_type -> port67.admin.v1.ImportReservationsRequest
+	6,  // 38: port67.admin.v1.ReservationService.ListReservations:output_type -> port67.admin.v1.ListReservationsResponse
+	8,  // 39: port67.admin.v1.ReservationService.CreateReservation:output_type -> port67.admin.v1.CreateReservationResponse
+	10, // 40: port67.admin.v1.ReservationService.UpdateReservation:output_type -> port67.admin.v1.UpdateReservationResponse
+	22, // 41: port67.admin.v1.ReservationService.DeleteReservation:output_type -> port67.admin.v1.DeleteReservationResponse
+	13, // 42: port67.admin.v1.ReservationService.ChangeReservations:output_type -> port67.admin.v1.ChangeReservationsResponse
+	16, // 43: port67.admin.v1.ReservationService.ImportReservations:output_type -> port67.admin.v1.ImportReservationsResponse
+	38, // [38:44] is the sub-list for method output_type
+	32, // [32:38] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_reservation_proto_init() }
