@@ -44,6 +44,16 @@ func (v View) Revision() uint64 { return v.s.revision }
 // Lease returns the current or past lease of address a.
 func (v View) Lease(a netip.Addr) (lease.Lease, bool) { return v.s.leases.Get(a) }
 
+// Overlapping returns the leases that overlap the prefix a/bits, whatever their length.
+func (v View) Overlapping(a netip.Addr, bits uint8) iter.Seq[lease.Lease] {
+	return v.s.leases.Overlapping(a, bits)
+}
+
+// PrefixesOfCard returns the delegated prefixes of the routers with the hardware address in k.
+func (v View) PrefixesOfCard(k lease.Key) []lease.Lease {
+	return v.s.leases.ByHardware(k, lease.Prefixes)
+}
+
 // Held returns the leases of a client, on all links, by ascending address.
 func (v View) Held(k lease.Key) []lease.Lease { return v.s.leases.ByClient(k) }
 

@@ -18,11 +18,12 @@ import (
 )
 
 // oldDeviceHelp explains the flags of oldDevice.
-const oldDeviceHelp = `An address stays booked for its old device, even after a release. --old-device-gone
-states that this device is off or was reinstalled. Its lease is then deleted as by
-lease delete --force. If the device has no IPv6 address, it is enough that it has taken its
-new IPv4 address. A DHCPv6 client keeps its old address next to the new one. If the
-statement is wrong, two devices may use one address. --yes does not imply the statement.`
+const oldDeviceHelp = `An address or a prefix stays booked for its old device, even after a release.
+--old-device-gone states that this device is off or was reinstalled. Its lease is then
+deleted as by lease delete --force. If the device has no IPv6 address, it is enough that it
+has taken its new IPv4 address. A DHCPv6 client keeps its old address next to the new one.
+If the statement is wrong, two devices may use one address. --yes does not imply the
+statement.`
 
 // familiesHelp explains when an update applies to both IP versions of a device.
 const familiesHelp = `An --address in another subnet moves only this reservation there. A new --hardware also
@@ -150,8 +151,10 @@ func warnOfBlocks(inv *invocation.Invocation, list []*adminv1.Reservation) {
 	const shown = 10
 	var lines []string
 	for _, r := range list {
-		if x := r.GetBlocked(); x != nil && x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED {
-			lines = append(lines, output.DescribeBlock(r))
+		for x := r.GetBlocked(); x != nil; x = x.GetBlockedPrefix() {
+			if x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED {
+				lines = append(lines, output.DescribeBlock(x))
+			}
 		}
 	}
 	if more := len(lines) - shown; more > 0 {

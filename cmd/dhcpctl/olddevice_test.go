@@ -357,7 +357,7 @@ func TestOldDevice_Swap(t *testing.T) {
 	swap := r.table("10.72.0.22,@21,db\n10.72.0.21,@22,web\n")
 	r.says(0, swap+" --old-device-gone", "of @22 to delete.*of @21 to delete")
 	r.says(0, swap+" --apply --yes", "booked for @22.*booked for @21")
-	const spared = "booked for @22.*booked for @21.*no lease deleted"
+	const spared = "booked for @21.*booked for @22.*no lease deleted"
 	r.says(0, r.table("10.72.0.22,@21,db\n10.72.0.21,@22,renamed\n")+" --apply --old-device-gone", spared)
 	r.says(0, "reservation update 10.72.0.22 --old-device-gone", "of @22 deleted")
 	r.says(0, "reservation update 10.72.0.21 --old-device-gone", "of @21 deleted")
@@ -442,4 +442,99 @@ func TestPools_ThatExclusionsHaveEmptied(t *testing.T) {
 	r.says(2, "check pools --subnet 10.72.0.0/24", "CRITICAL")
 	r.says(2, "check pools --subnet 2001:db8:72::/64", "CRITICAL")
 	r.says(0, "subnet list", "10.72.0.0/24[^\n]*\n  → ")
+}
+
+// routerSite is a site in which card 21 has an address and a prefix.
+func routerSite(settings, card string) string {
+	return deviceSite + withCards(`  - {prefix: 10.72.0.0/24, name: rack, pools: [10.72.0.100-10.72.0.199]}
+  - prefix: "2001:db8:72::/64"
+    identity: {`+settings+`}
+    pools: [{range: "2001:db8:7200::/40", length: 56}]
+    reservations: [{hardware: "`+card+`", hostname: gw, address: "2001:db8:72::21", prefix: "2001:db8:7200:2100::/56"}]`)
+}
+
+func newRouterRack(t *testing.T) rack {
+	r := newRack(t, "")
+	configure(t, r.c, routerSite("", "@41"))
+	r.takes(0x41, bothFamilies()[1], "2001:db8:72::21")
+	r.delegates(0x41, "2001:db8:7200:2100::/56")
+	return r
+}
+
+func (r rack) delegates(card uint8, prefix string) {
+	r.t.Helper()
+	p := netip.MustParsePrefix(prefix)
+	b := admintest.Bind(admintest.Client(card, ""), "2001:db8:72::/64", p.Addr().String()).(storage.Bind)
+	b.Client.Key = lease.PrefixesKey(1, append([]byte{0, 3, 0, 1}, b.Client.CHAddr...))
+	b.Bits = uint8(p.Bits())
+	if got := r.c.Apply(b)[0]; got.Refusal != storage.Granted {
+		r.t.Fatalf("card %x does not get %s: %s", card, prefix, got.Detail)
+	}
+}
+
+func TestOldDevice_FreesAPrefixLikeAnAddress(t *testing.T) {
+	const prefix = "2001:db8:7200:2100::/56"
+	const both = "lease 2001:db8:72::21 of @41 deleted.*lease " + prefix + " of @41 deleted"
+	r := newRouterRack(t)
+	r.says(0, "reservation update gw --hardware @42 --old-device-gone --yes", both)
+	r.delegates(0x42, prefix)
+
+	for _, key := range []string{"gw", "2001:db8:72::21", prefix} {
+		r = newRouterRack(t)
+		const booked = "reserved prefix " + prefix + " .*booked for @41.*update " + prefix + " --old-device-gone"
+		r.says(0, "reservation update gw --hardware @42 --yes", booked)
+		r.delegates(0x42, "2001:db8:7200:9900::/56")
+		for _, command := range []string{"reservation list", "reservation list -o json", "device @42"} {
+			r.says(0, command, booked)
+		}
+		r.says(0, "device list --search @42", prefix+" is blocked")
+		r.says(0, "lease list -o json", `"blocked_address": +"`+prefix)
+		r.says(0, "reservation update "+key+" --old-device-gone", both+"; .* has 2001:db8:7200:9900::/56 until")
+		r.delegates(0x42, prefix)
+	}
+}
+
+func TestOldDevice_TheSettingCoversAPrefix(t *testing.T) {
+	r := newRouterRack(t)
+	file := filepath.Join(t.TempDir(), "site.yaml")
+	os.WriteFile(file, []byte(routerSite("old-device-gone: on", "@42")), 0o600)
+	r.says(0, "config apply "+file+" --yes", "the cluster frees 2001:db8:7200:2100::/56 from the lease of @41")
+	r.c.Read(func(v storage.View) {
+		if l, _ := v.Lease(netip.MustParseAddr("2001:db8:7200:2100::")); !v.Replaced(&l) {
+			t.Errorf("got that the leader keeps %+v, want it deleted", l)
+		}
+	})
+}
+
+// The operator may not know of the running routers whose prefixes lie in the reserved one.
+func TestOldDevice_P5_APrefixOfAnotherRouterIsSpared(t *testing.T) {
+	r := newRouterRack(t)
+	r.delegates(0x50, "2001:db8:7200:3100::/56")
+	r.delegates(0x51, "2001:db8:7200:3200::/56")
+	r.says(0, "reservation update gw --prefix 2001:db8:7200:3000::/52 --hardware @42 --old-device-gone --yes",
+		"2001:db8:7200:3100::/56 is booked for @50.*lease delete 2001:db8:7200:3100::/56 --force")
+	r.says(0, "reservation update 2001:db8:7200:3000::/52 --old-device-gone", "no lease deleted")
+	r.says(0, "lease delete 2001:db8:7200:3100::/56 --force --yes", "deleted")
+	r.says(0, "reservation update 2001:db8:72::21 --old-device-gone", "no lease deleted.*booked for @51")
+	r.says(0, "reservation update 2001:db8:7200:3000::/52 --old-device-gone", "3200::/56 of @51 deleted")
+}
+
+func TestBlocked_AListFindsTheAskerOnALargeLink(t *testing.T) {
+	r := newRack(t, "")
+	configure(t, r.c, deviceSite+`  - {prefix: 10.72.0.0/24, name: rack, pools: [10.72.0.100-10.72.0.199]}
+  - {prefix: 10.80.0.0/16, pools: [10.80.0.1-10.80.99.250]}`)
+	var binds []storage.Command
+	a := netip.MustParseAddr("10.80.0.1")
+	for n := range 9000 {
+		card := string([]byte{2, 1, 0, 0, byte(n >> 8), byte(n)})
+		client := storage.Client{Key: lease.HardwareKey(1, []byte(card)), HType: 1, CHAddr: card}
+		if n == 8999 {
+			client.RelayInfo = "\x01\x017"
+		}
+		binds = append(binds, admintest.Bind(client, "10.80.0.0/16", a.String()))
+		a = a.Next()
+	}
+	r.c.Apply(binds...)
+	r.says(0, "reservation add --address 10.80.0.1 --circuit-id text:7", "cannot get its reserved address")
+	r.says(0, "reservation list", "cannot get its reserved address 10.80.0.1")
 }

@@ -51,7 +51,7 @@ func reportSync(inv *invocation.Invocation, j *syncJob, r *syncResult) error {
 		return err
 	}
 	printFirst(inv, humanize.Each(r.blocked, func(host *adminv1.Reservation) string {
-		return "warning: " + output.DescribeBlock(host)
+		return "warning: " + output.DescribeBlock(host.GetBlocked())
 	}))
 	if len(r.behind) > 0 {
 		fmt.Fprintf(inv.Err, "warning: %s has not confirmed the revision within %v: see dhcpctl cluster status\n",

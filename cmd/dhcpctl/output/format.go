@@ -12,9 +12,9 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// DescribeBlock says what blocks the address of a reservation, and the remedy if there is one.
-func DescribeBlock(r *adminv1.Reservation) string {
-	return strings.TrimSuffix(r.GetBlocked().GetReason()+": "+r.GetBlocked().GetRemedy(), ": ")
+// DescribeBlock says what blocks a reserved address or prefix, and the remedy if there is one.
+func DescribeBlock(x *adminv1.BlockedAddress) string {
+	return strings.TrimSuffix(x.GetReason()+": "+x.GetRemedy(), ": ")
 }
 
 // DeviceName returns the name of a lease's device. The answers to changes have only the host name.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -11,23 +12,36 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/force"
+	"port67/storage/lease"
 	"port67/storage/reservation/blocked"
 )
 
-// BlocksAt returns the blocks of those addresses that are known to be blocked. It reads a few at a time, so
-// that the log does not wait.
-func (b Backend) BlocksAt(addresses []netip.Addr) (found []blocked.Block) {
+// FindBlocks returns the results of find, one for each item. It reads a few items at a time, so that the log
+// does not wait. find may be called again for an item, as in blocked.Finder.Read.
+func FindBlocks[T, R any](b Backend, items []T, find func(storage.View, *blocked.Finder, T) R) []R {
 	var f blocked.Finder
-	for some := range slices.Chunk(addresses, CountedAtOnce) {
-		b.Cluster.Read(func(v storage.View) {
-			for _, a := range some {
-				if k := f.At(v, a); k.Cause != blocked.No && !k.Unproven {
-					found = append(found, k)
-				}
+	found := make([]R, len(items))
+	for from := 0; from < len(items); from += CountedAtOnce {
+		f.Read(b.Cluster.Read, func(v storage.View) {
+			for i := from; i < min(from+CountedAtOnce, len(items)); i++ {
+				found[i] = find(v, &f, items[i])
 			}
 		})
 	}
 	return found
+}
+
+// BlocksOf returns the known blocks of each reservation that has one of these addresses, or a prefix that
+// starts there.
+func (b Backend) BlocksOf(addresses []netip.Addr) [][]blocked.Block {
+	return FindBlocks(b, addresses, func(v storage.View, f *blocked.Finder, a netip.Addr) []blocked.Block {
+		return slices.DeleteFunc(f.AllAt(v, a), func(k blocked.Block) bool { return k.Unproven })
+	})
+}
+
+// BlocksAt is BlocksOf as one list.
+func (b Backend) BlocksAt(addresses []netip.Addr) []blocked.Block {
+	return slices.Concat(b.BlocksOf(addresses)...)
 }
 
 // Blocked converts k for the API, or returns nil if nothing blocks. The state must not be locked.
@@ -37,11 +51,11 @@ func (b Backend) Blocked(k *blocked.Block) *adminv1.BlockedAddress {
 	}
 	l := &k.Lease
 	out := &adminv1.BlockedAddress{
-		Address: k.Addr.String(), Cause: adminv1.BlockCause(k.Cause), HolderBound: k.Bound,
+		Address: k.FormatReserved(), Cause: adminv1.BlockCause(k.Cause), HolderBound: k.Bound,
 		UntilTime: b.Wall(max(k.Until, k.Wait.Until)),
 	}
 	if k.Asker.Addr.IsValid() {
-		out.OtherAddress = k.Asker.Addr.String()
+		out.OtherAddress = lease.FormatUnit(k.Asker.Addr, k.Asker.Bits)
 	}
 	if l.Client != "" {
 		out.Client = l.Client.String()
@@ -67,7 +81,7 @@ func (b Backend) describeBooking(k *blocked.Block, out *adminv1.BlockedAddress) 
 	out.MissingNodes = silentMembers(b.Cluster.Status())
 	if k.Cause == blocked.BeingFreed && len(out.GetMissingNodes()) == 0 {
 		out.Reason = fmt.Sprintf("the cluster frees %v from the lease of %s within a few seconds, because "+
-			"old-device-gone is on", k.Addr, out.GetHolder())
+			"old-device-gone is on", out.GetAddress(), out.GetHolder())
 		out.Remedy = ""
 		if k.Bound {
 			out.Remedy = "that device has not released the address, so make sure that it no longer uses the address"
@@ -113,15 +127,29 @@ func DescribeBlocked(x *adminv1.BlockedAddress) string {
 
 // MarkBlocked sets the field blocked of reservations that are in force.
 func (b Backend) MarkBlocked(list []*adminv1.Reservation) {
-	byAddress := make(map[netip.Addr]*adminv1.Reservation, len(list))
-	addresses := make([]netip.Addr, 0, len(list))
-	for _, r := range list {
-		if a, err := netip.ParseAddr(r.GetAddress()); err == nil && byAddress[a] == nil {
-			byAddress[a] = r
-			addresses = append(addresses, a)
+	addresses := make([]netip.Addr, len(list))
+	for i, r := range list {
+		addresses[i] = StartOf(cmp.Or(r.GetAddress(), r.GetPrefix()))
+	}
+	for i, blocks := range b.BlocksOf(addresses) {
+		for j := range blocks {
+			AddBlock(list[i], b.Blocked(&blocks[j]))
 		}
 	}
-	for _, k := range b.BlocksAt(addresses) {
-		byAddress[k.Addr].Blocked = b.Blocked(&k)
+}
+
+// AddBlock enters x in r. The block of the address must be entered before the block of the prefix.
+func AddBlock(r *adminv1.Reservation, x *adminv1.BlockedAddress) {
+	if r.GetBlocked() == nil || r.GetBlocked().GetAddress() == x.GetAddress() {
+		r.Blocked = x
+		return
 	}
+	r.Blocked.BlockedPrefix = x
+}
+
+// StartOf returns the address in text, or the start of the prefix. It is invalid for any other text.
+func StartOf(text string) netip.Addr {
+	start, _, _ := strings.Cut(text, "/")
+	a, _ := netip.ParseAddr(start)
+	return a
 }

@@ -215,24 +215,22 @@ func (s *Service) blockWarnings(p *planned) (out []string) {
 	if p.old == nil {
 		return nil
 	}
-	var finder blocked.Finder
 	var first []blocked.Block
 	var count int
 	frees := s.AllRespond()
+	var all []*config.Reservation
 	for _, l := range (Scope{}).Lists(p.next.Config) {
-		for some := range slices.Chunk(*l.List, api.CountedAtOnce) {
-			s.Cluster.Read(func(v storage.View) {
-				for i := range some {
-					k := p.newBlock(v, &finder, &some[i])
-					if k.Cause == blocked.No || k.Cause == blocked.BeingFreed && frees && !k.Bound {
-						continue
-					}
-					count++
-					if count <= blocksNamed {
-						first = append(first, k)
-					}
-				}
-			})
+		for i := range *l.List {
+			all = append(all, &(*l.List)[i])
+		}
+	}
+	for _, k := range slices.Concat(api.FindBlocks(s.Backend, all, p.newBlocks)...) {
+		if k.Cause == blocked.BeingFreed && frees && !k.Bound {
+			continue
+		}
+		count++
+		if count <= blocksNamed {
+			first = append(first, k)
 		}
 	}
 	for i := range first {
@@ -245,25 +243,32 @@ func (s *Service) blockWarnings(p *planned) (out []string) {
 	return out
 }
 
-// newBlock returns the block of r, a reservation of p, unless its client has the reservation already.
-func (p *planned) newBlock(v storage.View, finder *blocked.Finder, r *config.Reservation) blocked.Block {
-	before, served := v.Config().SubnetOf(r.Address)
-	after, stays := p.next.SubnetOf(r.Address)
-	if !served || !stays {
-		return blocked.Block{}
+// newBlocks returns the blocks of r, a reservation of p, except where its client has the reservation already.
+func (p *planned) newBlocks(v storage.View, finder *blocked.Finder, r *config.Reservation) []blocked.Block {
+	isNew := func(a netip.Addr) bool {
+		before, served := v.Config().SubnetOf(a)
+		if _, stays := p.next.SubnetOf(a); !served || !stays {
+			return false
+		}
+		was, ok := before.ReservationAt(a)
+		return !ok || !was.SameClient(r) || a != r.Address && was.Prefix != r.Prefix
 	}
-	if was, ok := before.ReservationAt(r.Address); ok && was.SameClient(r) {
-		return blocked.Block{}
+	if !isNew(r.Address) && !isNew(r.Prefix.Addr()) {
+		return nil
 	}
-	k := finder.Of(v, r)
+	blocks := slices.DeleteFunc(finder.All(v, r), func(k blocked.Block) bool { return !isNew(k.Addr) })
 	bySetting := olddevice.Declaration{Form: olddevice.BySetting, Now: r}
-	switch gone := after.Link.Identity.OldDeviceGone; { // Of knows only the setting that is in force.
-	case k.Cause == blocked.BeingFreed && !gone:
-		k.Cause = blocked.Booked
-	case k.Cause == blocked.Booked && gone && k.CoveredBy(v, bySetting):
-		k.Cause = blocked.BeingFreed
+	for i := range blocks {
+		k := &blocks[i]
+		after, _ := p.next.SubnetOf(k.Addr)
+		switch gone := after.Link.Identity.OldDeviceGone; { // All knows only the setting that is in force.
+		case k.Cause == blocked.BeingFreed && !gone:
+			k.Cause = blocked.Booked
+		case k.Cause == blocked.Booked && gone && k.CoveredBy(v, bySetting):
+			k.Cause = blocked.BeingFreed
+		}
 	}
-	return k
+	return blocks
 }
 
 // placeWarnings describes the doubtful places that the file of p reserves for the first time.

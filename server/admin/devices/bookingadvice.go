@@ -47,7 +47,8 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 			}
 		}
 	})
-	for _, m := range s.overruled(d) { // Freeing an address would not help.
+	overruled := s.overruled(d)
+	for _, m := range overruled { // Freeing an address would not help.
 		add(m.Reserved.Is6(), asSentence(alarms.OverruledAdvice(now.Compiled, &m)))
 		reserved = slices.DeleteFunc(reserved, func(a netip.Addr) bool {
 			return a == m.Reserved || a == m.Overruling.Address
@@ -67,7 +68,28 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 		}
 	}
 	s.MarkBlocked(d.out.GetReservations())
+	for _, x := range blockedPrefixes(d.out.GetReservations()) {
+		start := api.StartOf(x.GetAddress())
+		if slices.ContainsFunc(overruled, func(m blocked.Misplacement) bool {
+			return start == m.Reserved || start == m.Overruling.Prefix.Addr()
+		}) {
+			continue
+		}
+		d.out.Blocked = append(d.out.Blocked, x)
+		advice = append(advice, strings.TrimSpace(asSentence(x.GetReason())+" "+asSentence(x.GetRemedy())))
+	}
 	return advice
+}
+
+// blockedPrefixes returns the blocks of the prefixes of marked reservations.
+func blockedPrefixes(list []*adminv1.Reservation) (found []*adminv1.BlockedAddress) {
+	for _, r := range list {
+		x := cmp.Or(r.GetBlocked().GetBlockedPrefix(), r.GetBlocked())
+		if x != nil && x.GetAddress() == r.GetPrefix() {
+			found = append(found, x)
+		}
+	}
+	return found
 }
 
 // overruled returns the reservations of a device that it has lost to a reservation for a place or a class.
@@ -155,7 +177,8 @@ func (d *device) poolAdvice(m *api.LastMessage, link *config.Link, x *adminv1.Ex
 func (s *Service) blockFor(d *device, a netip.Addr, x *adminv1.ExplainResponse,
 ) (k blocked.Block, cure string) {
 	waits := x != nil && x.GetAddress() != a.String()
-	s.Cluster.Read(func(v storage.View) {
+	var finder blocked.Finder
+	finder.Read(s.Cluster.Read, func(v storage.View) {
 		sub, ok := v.Config().SubnetOf(a)
 		if !ok {
 			return
@@ -170,7 +193,6 @@ func (s *Service) blockFor(d *device, a netip.Addr, x *adminv1.ExplainResponse,
 		if l.FreeFrom() > v.Clock() {
 			cure, concerned = handoverCure(v.Config(), sub, &l, &asker)
 		}
-		var finder blocked.Finder
 		switch {
 		case concerned && (waits || cure != ""):
 			k = finder.For(v, r.Reservation, &asker)

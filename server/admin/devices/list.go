@@ -83,8 +83,12 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 			}
 		}
 	}
-	for _, k := range s.BlocksAt(slices.SortedFunc(maps.Keys(owners), netip.Addr.Compare)) {
-		owners[k.Addr].Blocked = append(owners[k.Addr].Blocked, s.Blocked(&k))
+	addresses := slices.SortedFunc(maps.Keys(owners), netip.Addr.Compare)
+	for i, found := range s.BlocksOf(addresses) {
+		owner := owners[addresses[i]]
+		for _, k := range found {
+			owner.Blocked = append(owner.Blocked, s.Blocked(&k))
+		}
 	}
 	return resp, nil
 }

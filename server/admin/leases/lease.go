@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"net/netip"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -18,6 +17,7 @@ import (
 	"port67/storage/history"
 	"port67/storage/lease"
 	"port67/storage/reservation/blocked"
+	"port67/storage/reservation/olddevice"
 )
 
 // Service implements LeaseService.
@@ -330,23 +330,20 @@ func (s *Service) QuarantineLease(ctx context.Context, req *adminv1.QuarantineLe
 	return &adminv1.QuarantineLeaseResponse{Lease: &adminv1.Lease{Address: a.String()}}, nil
 }
 
-// markMisplaced sets the field blocked_address. It reads a few leases at a time, so that the log does not
-// wait.
+// markMisplaced sets the field blocked_address.
 func markMisplaced(b api.Backend, leases []*adminv1.Lease) {
-	var finder blocked.Finder
-	for some := range slices.Chunk(leases, api.CountedAtOnce) {
-		b.Cluster.Read(func(v storage.View) {
-			for _, l := range some {
-				a, err := netip.ParseAddr(l.GetAddress())
-				if err == nil && l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND {
-					l.BlockedAddress = blockedFor(v, &finder, a)
-				}
-			}
-		})
+	found := api.FindBlocks(b, leases, func(v storage.View, finder *blocked.Finder, l *adminv1.Lease) string {
+		if l.GetStatus() != adminv1.LeaseStatus_LEASE_STATUS_BOUND {
+			return ""
+		}
+		return blockedFor(v, finder, api.StartOf(l.GetAddress()))
+	})
+	for i, l := range leases {
+		l.BlockedAddress = found[i]
 	}
 }
 
-// blockedFor returns the blocked address instead of which a reserved device has got a, or "".
+// blockedFor returns the blocked address or prefix instead of which a reserved device has got a, or "".
 func blockedFor(v storage.View, finder *blocked.Finder, a netip.Addr) string {
 	l, known := v.Lease(a)
 	if !known || v.Config() == nil {
@@ -357,11 +354,16 @@ func blockedFor(v storage.View, finder *blocked.Finder, a netip.Addr) string {
 		return ""
 	}
 	r, reserved := sub.Link.ReservationFor(new(v.Config().Holder(&l)))
-	if !reserved || !r.Address.IsValid() || r.Address == a {
+	if !reserved {
 		return ""
 	}
-	if k := finder.At(v, r.Address); k.Cause == blocked.No || k.Asker.Addr != a {
+	own := olddevice.ReservedFor(r.Reservation, &l)
+	if !own.IsValid() || own == a {
 		return ""
 	}
-	return r.Address.String()
+	k := finder.At(v, own)
+	if k.Cause == blocked.No || k.Asker.Addr != a {
+		return ""
+	}
+	return k.FormatReserved()
 }

@@ -68,15 +68,16 @@ func (st *deletions) carryOut(ctx context.Context) (freed *adminv1.FreedAddresse
 		freed = &adminv1.FreedAddresses{}
 	}
 	if len(st.blocks) > 0 && !st.req.GetValidateOnly() {
-		first := st.blocks[0].Lease
-		if err := st.OutcomeOf(&first, storage.Result{}, st.deleteLeases(ctx)); err != nil {
+		first := st.blocks[0]
+		if err := st.OutcomeOf(&first.Lease, storage.Result{}, st.deleteLeases(ctx)); err != nil {
 			return nil, prefixed(err, "the reservation is stored, but its address may still be blocked (to finish, "+
-				"run "+blocked.FreeingCommand(first.Addr)+"; dhcpctl reservation list names all blocked addresses)")
+				"run "+first.FreeingCommand()+"; dhcpctl reservation list names all blocked addresses)")
 		}
 	}
 	for _, k := range st.blocks {
 		k.Cause, k.Wait = blocked.Booked, pinned.Wait{}
 		one := st.Blocked(&k)
+		one.Address = lease.FormatUnit(k.Lease.Addr, k.Lease.Bits)
 		one.Reason, one.Remedy = "", ""
 		freed.Addresses = append(freed.Addresses, one)
 	}
@@ -103,7 +104,7 @@ func (st *deletions) deleteLeases(ctx context.Context) error {
 	st.blocks = nil
 	for _, was := range planned {
 		var k blocked.Block
-		st.Read(func(v storage.View) { k = finder.At(v, was.Addr, was.Asker) })
+		finder.Read(st.Read, func(v storage.View) { k = finder.At(v, was.Addr, was.Asker) })
 		if k.Deletable() && k.Lease.Machine() == was.Lease.Machine() {
 			st.blocks = append(st.blocks, k)
 			blocking = append(blocking, k.Lease)
@@ -158,14 +159,14 @@ func WithGivenKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, givenKey{}, key)
 }
 
-// namesAddress reports whether the caller of req has named one address, rather than a device.
-func namesAddress(ctx context.Context, req *adminv1.UpdateReservationRequest) bool {
+// namedAddress returns the address, or the start of the prefix, that the caller of req has named. It is
+// invalid if the caller has named a device.
+func namedAddress(ctx context.Context, req *adminv1.UpdateReservationRequest) netip.Addr {
 	key, ok := ctx.Value(givenKey{}).(string)
 	if !ok {
 		key = req.GetKey()
 	}
-	_, err := netip.ParseAddr(configfile.TrimValue(key))
-	return err == nil
+	return api.StartOf(configfile.TrimValue(key))
 }
 
 // formOf returns the form of the declaration in req.
@@ -181,10 +182,10 @@ func formOf(req *adminv1.UpdateReservationRequest, byAddress bool) olddevice.For
 	return olddevice.ByReservation
 }
 
-// claim is a declaration about one reservation, and the block of its address.
+// claim is a declaration about one reservation, and the blocks of its address and its prefix.
 type claim struct {
 	olddevice.Declaration
-	block blocked.Block
+	blocks []blocked.Block
 }
 
 // claimOf returns the claim of one step of an update.
@@ -214,45 +215,41 @@ func (s *Service) claimBetween(ctx context.Context, stored, planned *adminv1.Res
 		return c, err
 	}
 	c.Now = &now.Reservation
-	c.block = s.blockOf(ctx, planned, true)
+	c.blocks = s.blocksOf(ctx, planned, true)
 	return c, nil
 }
 
-// frees reports whether the declaration of c covers its block.
-func (s *Service) frees(c *claim) (covered bool) {
-	s.Cluster.Read(func(v storage.View) { covered = c.block.CoveredBy(v, c.Declaration) })
-	return covered
+// covered returns the blocks of c that its declaration frees.
+func (s *Service) covered(c *claim) (blocks []blocked.Block) {
+	s.Cluster.Read(func(v storage.View) { blocks = blocked.Covered(v, c.Declaration, c.blocks) })
+	return blocks
 }
 
-// statedBlocks returns the blocks of the steps that the declaration of req covers. spared is the block in the
-// other IP version if the declaration does not cover it.
+// statedBlocks returns the blocks of the steps that the declaration of req covers, and all blocks of the
+// steps. named is the result of namedAddress.
 func (s *Service) statedBlocks(ctx context.Context, req *adminv1.UpdateReservationRequest,
-	steps []*adminv1.UpdateReservationRequest, byAddress bool,
-) (blocks []blocked.Block, spared blocked.Block, err error) {
+	steps []*adminv1.UpdateReservationRequest, named netip.Addr,
+) (stated, all []blocked.Block, err error) {
 	if !req.GetOldDeviceGone() {
-		return nil, spared, nil
+		return nil, nil, nil
 	}
-	named, err := s.claimOf(ctx, req, formOf(req, byAddress))
+	own, err := s.claimOf(ctx, req, formOf(req, named.IsValid()))
 	if err != nil {
-		return nil, spared, err
+		return nil, nil, err
 	}
-	if s.frees(&named) {
-		blocks = append(blocks, named.block)
-	}
+	own.Named = named
+	stated = s.covered(&own)
 	i := slices.IndexFunc(steps, func(step *adminv1.UpdateReservationRequest) bool { return step != req })
 	if i < 0 {
-		return blocks, spared, nil
+		return stated, own.blocks, nil
 	}
 	twin, err := s.claimOf(ctx, steps[i], olddevice.ByOtherVersion)
 	if err != nil {
-		return nil, spared, err
+		return nil, nil, err
 	}
-	twin.First = &named.Declaration
-	if named.block.Cause != blocked.No {
-		twin.Blocker = &named.block.Lease
+	twin.First = &own.Declaration
+	if j := slices.IndexFunc(own.blocks, func(k blocked.Block) bool { return own.IsAbout(k.Addr) }); j >= 0 {
+		twin.Blocker = &own.blocks[j].Lease
 	}
-	if !s.frees(&twin) {
-		return blocks, twin.block, nil
-	}
-	return append(blocks, twin.block), spared, nil
+	return append(stated, s.covered(&twin)...), slices.Concat(own.blocks, twin.blocks), nil
 }

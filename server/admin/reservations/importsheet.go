@@ -142,7 +142,7 @@ func (s *Service) carryOut(ctx context.Context, p *sheetPlan, req *adminv1.Impor
 	}
 	p.lasting = resp.GetRemarks()
 	resp.Remarks = slices.Concat(resp.GetRemarks(), p.leftBehind(), p.placeWarnings(ctx))
-	s.noteBlocks(req, resp, blocks)
+	s.listBlocks(req, resp, blocks)
 	p.list(func(r *sheetRow) bool { return p.source == nil || r.result != unchanged }).addTo(resp)
 	return resp, nil
 }

@@ -1,6 +1,7 @@
 package reservations
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,9 +35,7 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 		if err != nil {
 			return nil, err
 		}
-		if s.frees(&added) {
-			blocks = append(blocks, added.block)
-		}
+		blocks = s.covered(&added)
 	}
 	st, err := s.checkDeclaration(ctx, req, blocks)
 	if err != nil {
@@ -50,7 +49,7 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	if err != nil {
 		return nil, err
 	}
-	resp.Warnings = append(resp.Warnings, s.noteBlock(ctx, st, resp.GetReservation())...)
+	resp.Warnings = append(resp.Warnings, s.noteBlocks(ctx, st, resp.GetReservation(), nil)...)
 	return resp, nil
 }
 
@@ -58,7 +57,7 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 func (s *Service) createOnce(ctx context.Context, req *adminv1.CreateReservationRequest,
 ) (*adminv1.CreateReservationResponse, error) {
 	want := req.GetReservation()
-	stored, _, err := s.lookUp(ctx, want.GetAddress(), want.GetSubnet())
+	stored, _, err := s.lookUp(ctx, cmp.Or(want.GetAddress(), want.GetPrefix()), want.GetSubnet())
 	if err != nil || len(want.GetOptions())+len(want.GetOptions6())+len(req.GetSettings()) > 0 {
 		return s.create(ctx, req)
 	}
@@ -84,13 +83,13 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 	if len(req.GetUpdateMask().GetPaths()) == 0 && !req.GetOldDeviceGone() {
 		return nil, api.ErrField("update_mask", "empty: it must name the fields to change")
 	}
-	byAddress := namesAddress(ctx, req)
+	named := namedAddress(ctx, req)
 	steps, warnings, err := s.inBothFamilies(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	was := s.beforeReplacement(ctx, req)
-	blocks, spared, err := s.statedBlocks(ctx, req, steps, byAddress)
+	blocks, before, err := s.statedBlocks(ctx, req, steps, named)
 	if err != nil {
 		return nil, err
 	}
@@ -107,12 +106,7 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 		return nil, err
 	}
 	resp.Warnings = slices.Concat(warnings, resp.GetWarnings(), s.otherFamilyWarnings(was, resp),
-		s.noteBlock(ctx, st, resp.GetReservation()))
-	if spared.Deletable() {
-		resp.Warnings = append(resp.Warnings, s.markBlock(req, resp.GetOtherFamily(), &spared)...)
-	} else {
-		resp.Warnings = append(resp.Warnings, s.noteBlock(ctx, st, resp.GetOtherFamily())...)
-	}
+		s.noteBlocks(ctx, st, resp.GetReservation(), before), s.noteBlocks(ctx, st, resp.GetOtherFamily(), before))
 	return resp, nil
 }
 
@@ -177,27 +171,35 @@ func (s *Service) lookUp(ctx context.Context, key, subnet string) (*adminv1.Rese
 	return Describe(now.Config, in.Scope, r), now.Revision, api.Allowed(ctx, placeIn(in.Scope, r))
 }
 
-// blockOf says what blocks the address of r. With asksNodes, the device's last message counts too.
-func (s *Service) blockOf(ctx context.Context, r *adminv1.Reservation, asksNodes bool) (k blocked.Block) {
-	if r.GetAddress() == "" {
-		return k
+// blocksOf returns the blocks of the address and the prefix of r. With asksNodes, the device's last message
+// counts too, and otherwise the senders in heard.
+func (s *Service) blocksOf(ctx context.Context, r *adminv1.Reservation, asksNodes bool, heard ...lease.Lease,
+) (blocks []blocked.Block) {
+	if r.GetAddress()+r.GetPrefix() == "" {
+		return nil
 	}
 	e, err := parseReservation(r)
 	if err != nil {
-		return k
+		return nil
 	}
 	var finder blocked.Finder
-	s.Cluster.Read(func(v storage.View) { k = finder.Of(v, &e.Reservation) })
-	if asksNodes && k.Own && k.Cause == blocked.No {
-		heard := s.refusedSystem(ctx, &e.Reservation)
-		s.Cluster.Read(func(v storage.View) { k = finder.Of(v, &e.Reservation, heard...) })
+	var mayBeReinstalled bool
+	find := func(v storage.View) {
+		blocks = finder.All(v, &e.Reservation, heard...)
+		mayBeReinstalled = finder.HasOwnHolder(v, &e.Reservation)
 	}
-	return k
+	finder.Read(s.Cluster.Read, find)
+	if asksNodes && mayBeReinstalled {
+		heard = s.refusedSystem(ctx, &e.Reservation)
+		finder.Read(s.Cluster.Read, find)
+	}
+	return blocks
 }
 
 // refusedSystem returns the sender of the last DHCPv6 message from a card of r, if it got no address.
 func (s *Service) refusedSystem(ctx context.Context, r *config.Reservation) (heard []lease.Lease) {
-	if !r.Address.Is6() || len(r.Hardware) == 0 {
+	a := cmp.Or(r.Address, r.Prefix.Addr())
+	if !a.Is6() || len(r.Hardware) == 0 {
 		return nil
 	}
 	var q lastseen.Query
@@ -210,7 +212,7 @@ func (s *Service) refusedSystem(ctx context.Context, r *config.Reservation) (hea
 		return nil
 	}
 	s.Cluster.Read(func(v storage.View) {
-		if sub := m.Subnet(v.Config()); sub != nil && sub.Link.Contains(r.Address) {
+		if sub := m.Subnet(v.Config()); sub != nil && sub.Link.Contains(a) {
 			heard = append(heard, lease.Lease{
 				Client: lease.AddressesKey(0, []byte(m.Client.DUID())), HType: api.Ethernet, CHAddr: m.Hardware,
 				RelayInfo: m.RelayInfo, Last: v.Clock(), Firmware: m.Phase == lastseen.Firmware,
@@ -220,26 +222,38 @@ func (s *Service) refusedSystem(ctx context.Context, r *config.Reservation) (hea
 	return heard
 }
 
-// noteBlock sets the field blocked of r, a result of st, and returns the warning about it. r may be nil.
-func (s *Service) noteBlock(ctx context.Context, st *deletions, r *adminv1.Reservation) []string {
-	k := s.blockOf(ctx, r, false)
-	covered := slices.ContainsFunc(st.blocks, func(o blocked.Block) bool { return o.Addr == k.Addr })
-	if k.Cause == blocked.No || covered && st.req.GetValidateOnly() {
-		return nil
+// noteBlocks sets the field blocked of r, a result of st, and returns the warnings about it. r may be nil.
+// before are the blocks that were found before the change, whose askers only the nodes may remember.
+func (s *Service) noteBlocks(ctx context.Context, st *deletions, r *adminv1.Reservation,
+	before []blocked.Block,
+) (warnings []string) {
+	var heard []lease.Lease
+	for i := range before {
+		if k := &before[i]; k.Asker.Client.IsIA() && !k.Asker.Addr.IsValid() {
+			heard = append(heard, k.Asker)
+		}
 	}
-	return s.markBlock(st.req, r, &k)
+	for _, k := range s.blocksOf(ctx, r, false, heard...) {
+		covered := slices.ContainsFunc(st.blocks, func(o blocked.Block) bool { return o.Addr == k.Addr })
+		if !covered || !st.req.GetValidateOnly() {
+			warnings = append(warnings, s.markBlock(st.req, r, &k)...)
+		}
+	}
+	return warnings
 }
 
-// markBlock is noteBlock for a known block.
+// markBlock is noteBlocks for one block.
 func (s *Service) markBlock(req stating, r *adminv1.Reservation, k *blocked.Block) []string {
-	r.Blocked = s.Blocked(k)
-	words := api.DescribeBlocked(r.GetBlocked())
-	switch cause := r.GetBlocked().GetCause(); {
+	x := s.Blocked(k)
+	api.AddBlock(r, x)
+	words := api.DescribeBlocked(x)
+	switch cause := x.GetCause(); {
 	case cause == blocked.BeingFreed && !k.Bound,
 		cause == blocked.Waiting && !req.GetOldDeviceGone(): // foresee names the waits.
 		return nil
 	case k.Bound && !k.Own && !k.Unproven:
-		words = fmt.Sprintf("%s has a lease for %v, and will lose it; %s", describeHolder(&k.Lease), k.Addr, words)
+		words = fmt.Sprintf("%s has a lease for %s, and will lose it; %s", describeHolder(&k.Lease),
+			lease.FormatUnit(k.Lease.Addr, k.Lease.Bits), words)
 	}
 	return []string{words}
 }

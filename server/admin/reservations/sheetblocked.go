@@ -65,44 +65,50 @@ func (p *sheetPlan) replacesDevices() bool {
 }
 
 // blocks returns what keeps the devices of the rows from their addresses after the import. stated are the
-// blocks that the declaration covers, if gone is set.
+// blocks that the declaration covers, if gone is set. The others then begin with those of the changed rows,
+// because a response may list only the first.
 func (p *sheetPlan) blocks(gone bool) (stated, others []blocked.Block) {
-	var finder blocked.Finder
+	type found struct {
+		blocks  []blocked.Block
+		covered bool
+	}
 	var own config.Reservation
 	replaces := gone && p.replacesDevices()
-	covers := func(v storage.View, r *sheetRow, k *blocked.Block) bool {
-		s := p.declarationOf(r)
-		s.AmongReplacements = replaces
-		return k.CoveredBy(v, s)
-	}
-	for rows := range slices.Chunk(p.rows, api.CountedAtOnce) {
-		p.backend.Cluster.Read(func(v storage.View) {
-			for _, r := range rows {
-				var k blocked.Block
-				switch {
-				case !r.applies():
-				case r.record == "": // The reservation is in the configuration file.
-					a, _ := netip.ParseAddr(r.said().GetAddress())
-					k = finder.At(v, a)
-				default:
-					own.Load(r.planned())
-					k = finder.Of(v, &own)
-				}
-				switch {
-				case gone && k.Deletable() && r.result != unchanged && covers(v, r, &k):
-					stated = append(stated, k)
-				case k.Unproven && r.result == unchanged && !gone: // As in a list of the reservations.
-				case k.Cause != blocked.No:
-					others = append(others, k)
-				}
+	all := api.FindBlocks(p.backend, p.rows, func(v storage.View, finder *blocked.Finder, r *sheetRow) (f found) {
+		switch {
+		case !r.applies():
+		case r.record == "": // The reservation is in the configuration file.
+			f.blocks = finder.AllAt(v, api.StartOf(r.said().GetAddress()))
+		default:
+			own.Load(r.planned())
+			f.blocks = finder.All(v, &own)
+		}
+		if gone && r.result != unchanged && len(f.blocks) == 1 { // Only the file has prefixes, and does not change.
+			s := p.declarationOf(r)
+			s.AmongReplacements = replaces
+			f.covered = f.blocks[0].CoveredBy(v, s)
+		}
+		return f
+	})
+	var ofChanges []blocked.Block
+	for i, r := range p.rows {
+		for _, k := range all[i].blocks {
+			switch {
+			case all[i].covered:
+				stated = append(stated, k)
+			case gone && r.result != unchanged:
+				ofChanges = append(ofChanges, k)
+			case k.Unproven && r.result == unchanged && !gone: // As in a list of the reservations.
+			default:
+				others = append(others, k)
 			}
-		})
+		}
 	}
-	return stated, others
+	return stated, append(ofChanges, others...)
 }
 
-// noteBlocks adds the blocks to resp.
-func (s *Service) noteBlocks(req stating, resp *adminv1.ImportReservationsResponse, blocks []blocked.Block) {
+// listBlocks adds the blocks to resp.
+func (s *Service) listBlocks(req stating, resp *adminv1.ImportReservationsResponse, blocks []blocked.Block) {
 	for _, k := range blocks[:min(len(blocks), problemsMax)] {
 		resp.Blocked = append(resp.Blocked, s.Blocked(&k))
 	}

@@ -16,6 +16,7 @@ import { mayAt } from "./rights.js";
  * @property {string} remedy
  * @property {string} other_address
  * @property {boolean} holder_bound
+ * @property {Blocked} [blocked_prefix]
  */
 
 const meaning = "the old device is off or was reinstalled. If the device has no IPv6 address, it is enough that it has taken its new IPv4 address. " +
@@ -23,6 +24,13 @@ const meaning = "the old device is off or was reinstalled. If the device has no 
 
 /** @param {Blocked} b */
 const isBooked = (b) => b.cause === "BLOCK_CAUSE_BOOKED";
+
+/**
+ * blocksOf returns the blocks of the address and the prefix of a reservation.
+ * @param {{blocked?: Blocked}} [r]
+ * @returns {Blocked[]}
+ */
+export const blocksOf = (r) => [r?.blocked, r?.blocked?.blocked_prefix].filter((b) => !!b);
 
 /** @param {Blocked} b */
 export const reasonOf = (b) => capitalised(b.reason) + ".";

@@ -1,7 +1,7 @@
 // The lease search, and the page of one address with its history and actions.
 import { inRange } from "./addresses.js";
 import { all, get, known, post, remove } from "./api.js";
-import { answerOf, freeButton } from "./blocked.js";
+import { answerOf, blocksOf, freeButton } from "./blocked.js";
 import { ago, ask, count, el, facts, fill, many, person, problem, span, when, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
@@ -99,7 +99,7 @@ export async function lease(place, what) {
       known("/v1/leases/" + encodeURIComponent(what)).catch(unlessMissing),
       known("/v1/reservations", { search: what }), past({ address: what })]);
     const r = reservations.find((r) => r.address === what || r.prefix === what);
-    fill(body, r?.blocked && el("div.problem", {}, el("p", {}, answerOf(r.blocked)), freeButton([r.blocked], show)),
+    fill(body, blocksOf(r).map((b) => el("div.problem", {}, el("p", {}, answerOf(b)), freeButton([b], show))),
       !l && exclusionOf(what),
       heard && el("p", {}, el("strong", {}, heard.summary)), l || r ? factsOf(what, l, r) : el("p.faint", {}, "No client has had this address."), actions(l?.address ?? what, l, r, show), history);
   };

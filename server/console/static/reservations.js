@@ -1,6 +1,6 @@
 // The reservations page, and the dialogs that change reservations. The lease pages also use these dialogs.
 import { may, post, query, remove } from "./api.js";
-import { blockedLine, cautions, forForm, forStatement, goneFields, statementOf } from "./blocked.js";
+import { blockedLine, blocksOf, cautions, forForm, forStatement, goneFields, statementOf } from "./blocked.js";
 import { ask, el, field, fill, lines, listed, revocable } from "./dom.js";
 import { labeled, labelsOf } from "./labels.js";
 import { menu } from "./menu.js";
@@ -46,7 +46,7 @@ export function reservationTable(list, again, none = "No matching reservations."
       : el("span.faint", {}, "options only"),
     [el("span", { title: r.note }, r.name || r.hostname), r.name && r.hostname && el("span.faint", {}, " · ", r.hostname),
       r.source && el("span.faint", { title: "Change this reservation in its source, or pause the source." }, " · from ", r.source)].filter(Boolean),
-    [el("span.mono", {}, clientOf(r)), r.blocked && blockedLine(r.blocked)], el("span.mono", {}, r.subnet),
+    [el("span.mono", {}, clientOf(r)), ...blocksOf(r).map(blockedLine)], el("span.mono", {}, r.subnet),
     mayChangeReservation(r) && menu(nameOf(r), () => [["Change", () => change(r, again)], ["Delete", () => end(r, again), true]]),
   ] }));
 }
@@ -138,7 +138,7 @@ export function warned(send) {
   return async (/** @type {Record<string, string>} */ values) => {
     const tried = await send(values, true);
     const reword = values.old_device_gone ? forStatement : forForm;
-    const warnings = [...tried.warnings.map((w) => reword(reword(w, tried.reservation?.blocked), tried.other_family?.blocked)),
+    const warnings = [...tried.warnings.map((w) => [tried.reservation, tried.other_family].flatMap(blocksOf).reduce((text, b) => reword(text, b), w)),
       ...cautions(tried.freed?.addresses ?? [], values)];
     if (!warnings.length || read === JSON.stringify(values)) return send(values, false);
     read = JSON.stringify(values);

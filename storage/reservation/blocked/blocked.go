@@ -1,5 +1,5 @@
-// Package blocked says whether a reserved address is blocked, by whom, and until when. It also finds
-// the reserved devices that have other addresses.
+// Package blocked says whether a reserved address or prefix is blocked, by whom, and until when. It also
+// finds the reserved devices that have other addresses.
 //
 // This package is pure.
 package blocked
@@ -25,13 +25,14 @@ const (
 	BeingFreed // by the leader, under identity.old-device-gone
 )
 
-// Block says what keeps a reserved device from its address.
+// Block says what keeps a reserved device from its address or its prefix.
 type Block struct {
-	Addr  netip.Addr
-	Cause int32
-	Lease lease.Lease   // the lease in the way, if there is one
-	Until lease.Instant // the time at which Lease stops blocking
-	Wait  pinned.Wait   // the longest wait, which may come on top of a lease
+	Addr   netip.Addr
+	Length uint8 // the length of a reserved prefix, or 0
+	Cause  int32
+	Lease  lease.Lease   // the lease in the way, if there is one
+	Until  lease.Instant // the time at which Lease stops blocking
+	Wait   pinned.Wait   // the longest wait, which may come on top of a lease
 	// Asker is the identity under which the device has asked, if known. Its Addr is the address that it has got.
 	Asker lease.Lease
 	Bound bool // Lease is running
@@ -43,6 +44,8 @@ type Block struct {
 	// Unproven is true if the holder may be the reserved device, and no other device has asked. An imported
 	// lease, for example, often lacks the port or the card. Unproven does not affect what a declaration frees.
 	Unproven bool
+	// several is true if Lease is one of several leases in a prefix. No declaration can tell them apart.
+	several bool
 }
 
 // Deletable reports whether a forced deletion of the lease is the remedy.
@@ -50,29 +53,80 @@ func (k *Block) Deletable() bool { return k.Cause == Booked || k.Cause == BeingF
 
 // CoveredBy reports whether a declaration frees the address.
 func (k *Block) CoveredBy(v storage.View, s olddevice.Declaration) bool {
-	return k.Deletable() && s.Covers(v, &k.Lease)
+	return k.Deletable() && !k.several && s.Covers(v, &k.Lease)
+}
+
+// Covered returns those blocks of one reservation that a declaration frees. A declaration is about one
+// device, so an address and a prefix are both freed only if one system holds them, or the request takes both
+// holders out of the reservation.
+func Covered(v storage.View, s olddevice.Declaration, blocks []Block) []Block {
+	i := slices.IndexFunc(blocks, func(k Block) bool { return s.IsAbout(k.Addr) })
+	return slices.DeleteFunc(slices.Clone(blocks), func(k Block) bool {
+		if s.Replaces() {
+			return !k.CoveredBy(v, s)
+		}
+		if i < 0 || !blocks[i].CoveredBy(v, s) {
+			return true
+		}
+		return !k.Deletable() || k.several || !isOneSystem(&blocks[i].Lease, &k.Lease)
+	})
+}
+
+// isOneSystem reports whether two leases have one DUID and one card.
+func isOneSystem(a, b *lease.Lease) bool {
+	return a.Client.DUID() == b.Client.DUID() && a.CHAddr == b.CHAddr
 }
 
 // Finder finds blocked addresses for the duration of one call. The zero Finder is ready.
 type Finder struct {
-	// strays has the results of straysOn.
-	strays map[*config.Link]map[netip.Addr][]lease.Lease
+	strays map[string]*strays // by the name of the link
+	// unfinished names the links whose search has stopped, and has to be continued.
+	unfinished []string
 }
 
 // Of says whether the address of r is blocked. r is in force or planned. heard are identities from messages
 // of the device, as leases without an address. They matter if the device has got no address at all.
-func (f *Finder) Of(v storage.View, r *config.Reservation, heard ...lease.Lease) (k Block) {
-	sub, ok := v.Config().SubnetOf(r.Address)
+func (f *Finder) Of(v storage.View, r *config.Reservation, heard ...lease.Lease) Block {
+	return f.of(v, r, r.Address, 0, heard)
+}
+
+// All returns the blocks of the address and the prefix of r, in this order. It omits what is not blocked.
+func (f *Finder) All(v storage.View, r *config.Reservation, heard ...lease.Lease) (all []Block) {
+	address := f.Of(v, r, heard...)
+	if address.Cause != No {
+		all = append(all, address)
+	}
+	if !r.Prefix.IsValid() {
+		return all
+	}
+	var routers []lease.Lease // A system that has asked for the address stands for its router too.
+	for _, p := range append(slices.Clone(heard), address.Asker) {
+		if p.Client.IsIA() && !p.Client.IsForPrefixes() {
+			p.Client = lease.PrefixesKey(0, []byte(p.Client.DUID()))
+			p.Addr = netip.Addr{}
+		}
+		routers = append(routers, p)
+	}
+	if k := f.of(v, r, r.Prefix.Addr(), uint8(r.Prefix.Bits()), routers); k.Cause != No {
+		all = append(all, k)
+	}
+	return all
+}
+
+// of is Of for a, the address of r, or for its prefix a/bits.
+func (f *Finder) of(v storage.View, r *config.Reservation, a netip.Addr, bits uint8, heard []lease.Lease,
+) (k Block) {
+	sub, ok := v.Config().SubnetOf(a)
 	if !ok {
 		return k
 	}
-	k, l, held := stateOf(v, sub, r, r.Address)
+	k, l, held := stateOf(v, sub, r, a, bits)
 	if !held && k.Cause == No {
 		return k
 	}
-	k.Own = held && matches(v, sub, r, &l)
-	for _, p := range append(f.otherLeases(v, sub.Link, r, &l), heard...) {
-		if !matches(v, sub, r, &p) || k.Own && !succeeds(v, &p, &l) {
+	k.Own = held && k.matches(v, sub, r, &l)
+	for _, p := range append(f.otherLeases(v, sub.Link, r, &k, &l), heard...) {
+		if !k.isOfKind(&p) || !k.matches(v, sub, r, &p) || k.Own && !succeeds(v, &p, &l) {
 			continue
 		}
 		k.Asker = p
@@ -82,11 +136,23 @@ func (f *Finder) Of(v storage.View, r *config.Reservation, heard ...lease.Lease)
 		k.judge(v, sub, r, &l)
 	}
 	if k.Cause == Booked && k.Asker.Client == "" && mayMatch(v, sub.Link, r, &l) {
-		k.Unproven = !slices.ContainsFunc(f.straysOn(v, sub.Link)[r.Address], func(p lease.Lease) bool {
-			return p.Bits == 0 && p.StatusAt(v.Clock()) == lease.Bound
-		})
+		k.Unproven = len(f.straysOn(v, sub.Link)[a]) == 0
 	}
 	return k
+}
+
+// isOfKind reports whether the client of p asks for what k is about: an address of its IP version, or a
+// prefix.
+func (k *Block) isOfKind(p *lease.Lease) bool {
+	return p.Client.IsIA() == k.Addr.Is6() && p.Client.IsForPrefixes() == (k.Length != 0)
+}
+
+// HasOwnHolder reports whether a client that r matches holds the address or the prefix of r, and no successor
+// is known. Only the device's messages can then show a successor.
+func (f *Finder) HasOwnHolder(v storage.View, r *config.Reservation) bool {
+	address := f.Of(v, r)
+	prefix := f.of(v, r, r.Prefix.Addr(), uint8(r.Prefix.Bits()), nil)
+	return address.Own && address.Cause == No || prefix.Own && prefix.Cause == No
 }
 
 // mayMatch reports whether l lacks the place or the card by which r would match its holder, and no other
@@ -97,24 +163,56 @@ func mayMatch(v storage.View, link *config.Link, r *config.Reservation, l *lease
 		return false
 	}
 	theirs, found := link.ReservationFor(new(v.Config().Holder(l)))
-	return !found || !theirs.Address.IsValid()
+	return !found || !olddevice.ReservedFor(theirs.Reservation, l).IsValid()
 }
 
-// stateOf returns a Block with the waits for a, which r reserves in sub, and the lease of a. held is true if
-// that lease keeps other clients from a.
-func stateOf(v storage.View, sub *config.CompiledSubnet, r *config.Reservation, a netip.Addr,
+// stateOf returns a Block with the waits for a/bits, which r reserves in sub, and the lease there. held is
+// true if that lease keeps other clients away.
+func stateOf(v storage.View, sub *config.CompiledSubnet, r *config.Reservation, a netip.Addr, bits uint8,
 ) (k Block, l lease.Lease, held bool) {
 	k.Addr = a
+	k.Length = bits
+	l, _ = v.Lease(a)
+	if bits != 0 {
+		var first lease.Lease
+		first, k.several = inPrefix(v, sub, r.Prefix)
+		if first.Addr.IsValid() {
+			return k, first, true
+		}
+		return k, l, false
+	}
 	for _, w := range v.WaitsOf(r) {
 		if w.Until > k.Wait.Until {
 			k.Cause = Waiting
 			k.Wait = w
 		}
 	}
-	l, _ = v.Lease(a)
-	onlyOffered := l.Status == lease.Offered && l.Reusable <= v.Clock()
-	return k, l, l.FreeFrom() > v.Clock() && !onlyOffered && !(sub.EarlyReuse && l.GivenBack())
+	return k, l, isHeld(v, sub, &l)
 }
+
+// isHeld reports whether l keeps other clients from its address in sub.
+func isHeld(v storage.View, sub *config.CompiledSubnet, l *lease.Lease) bool {
+	onlyOffered := l.Status == lease.Offered && l.Reusable <= v.Clock()
+	return l.FreeFrom() > v.Clock() && !onlyOffered && !(sub.EarlyReuse && l.GivenBack())
+}
+
+// inPrefix returns the first held lease that overlaps prefix p of sub, and whether there are more.
+func inPrefix(v storage.View, sub *config.CompiledSubnet, p netip.Prefix) (first lease.Lease, several bool) {
+	for l := range v.Overlapping(p.Addr(), uint8(p.Bits())) {
+		switch {
+		case !isHeld(v, sub, &l):
+		case first.Addr.IsValid():
+			return first, true
+		default:
+			first = l
+		}
+	}
+	return first, false
+}
+
+// isExact reports whether l is the lease of the address or the prefix of k itself. Even its holder cannot
+// continue a lease of another length.
+func (k *Block) isExact(l *lease.Lease) bool { return l.Addr == k.Addr && l.Bits == k.Length }
 
 // For is Of for a caller who knows that asker has not got the address. asker may be a stage of a boot, or a
 // second device at a reserved place, which Of does not take for a successor of the holder. It is the zero
@@ -148,14 +246,15 @@ func (k *Block) judge(v storage.View, sub *config.CompiledSubnet, r *config.Rese
 		return
 	case l.Status == lease.Declined:
 		k.Cause = Declined
-	case passes:
+	case passes && k.isExact(l):
 		return
-	case sub.Link.Identity.OldDeviceGone && bySetting.Covers(v, l):
+	case sub.Link.Identity.OldDeviceGone && !k.several && bySetting.Covers(v, l):
 		k.Cause = BeingFreed
 	default:
 		k.Cause = Booked
 	}
 	k.Lease, k.Until, k.Bound = *l, until, l.StatusAt(v.Clock()) == lease.Bound
+	k.ByHand = k.ByHand || k.several
 	k.HasIPv6 = l.Addr.Is6() || hasReservedIPv6(v, l)
 }
 
@@ -166,22 +265,35 @@ func hasReservedIPv6(v storage.View, l *lease.Lease) bool {
 	})
 }
 
-// At is Of for the reservation that is in force for a.
-func (f *Finder) At(v storage.View, a netip.Addr, heard ...lease.Lease) Block {
-	if l, _ := v.Lease(a); v.Config() == nil || l.FreeFrom() <= v.Clock() && len(v.Waits().At(a)) == 0 {
-		return Block{} // This saves compiling the record.
+// AllAt is All for the reservation that is in force for a, an address or the start of a prefix.
+func (f *Finder) AllAt(v storage.View, a netip.Addr, heard ...lease.Lease) []Block {
+	l, _ := v.Lease(a)
+	isFree := l.FreeFrom() <= v.Clock() && len(v.Waits().At(a)) == 0
+	if v.Config() == nil || isFree && (a.Is4() || v.Reservations().Has(a)) {
+		return nil // This saves compiling the record, which has no prefix.
 	}
 	if sub, ok := v.Config().SubnetOf(a); ok {
 		if r, reserved := sub.ReservationAt(a); reserved {
-			return f.Of(v, r.Reservation, heard...)
+			return f.All(v, r.Reservation, heard...)
+		}
+	}
+	return nil
+}
+
+// At returns the block of a itself among those of AllAt.
+func (f *Finder) At(v storage.View, a netip.Addr, heard ...lease.Lease) Block {
+	for _, k := range f.AllAt(v, a, heard...) {
+		if k.Addr == a {
+			return k
 		}
 	}
 	return Block{}
 }
 
 // matches reports whether r, a reservation in sub, is or will be the reservation of the holder of l.
-func matches(v storage.View, sub *config.CompiledSubnet, r *config.Reservation, l *lease.Lease) bool {
-	stored, ok := sub.ReservationAt(r.Address)
+func (k *Block) matches(v storage.View, sub *config.CompiledSubnet, r *config.Reservation, l *lease.Lease,
+) bool {
+	stored, ok := sub.ReservationAt(k.Addr)
 	if !ok || stored.Reservation != r && !stored.SameClient(r) {
 		return lists(v.Config(), r, l)
 	}
@@ -204,47 +316,22 @@ func succeeds(v storage.View, p, l *lease.Lease) bool {
 	return p.CHAddr == l.CHAddr || l.StatusAt(v.Clock()) != lease.Bound
 }
 
-// otherLeases returns the running leases on link, apart from l, that may belong to the device of r.
-func (f *Finder) otherLeases(v storage.View, link *config.Link, r *config.Reservation, l *lease.Lease,
+// otherLeases returns the running leases on link that the device of r may have instead of the address or the
+// prefix of k, where l is.
+func (f *Finder) otherLeases(v storage.View, link *config.Link, r *config.Reservation, k *Block,
+	l *lease.Lease,
 ) (out []lease.Lease) {
 	for _, key := range r.DeviceKeys() {
 		out = append(out, v.LeasesOfDevice(key)...)
-	}
-	if olddevice.IsForPlace(r) && l.StatusAt(v.Clock()) != lease.Bound || len(r.Hardware) > 0 && l.CHAddr == "" {
-		out = append(out, f.straysOn(v, link)[r.Address]...)
-	}
-	return slices.DeleteFunc(out, func(p lease.Lease) bool {
-		return p.Addr == r.Address || p.Bits != 0 || !link.Contains(p.Addr) || p.StatusAt(v.Clock()) != lease.Bound
-	})
-}
-
-// straysScanned is the maximum number of leases that straysOn reads, because the log waits meanwhile.
-const straysScanned = 4096
-
-// straysOn returns the leases on link by the address that is reserved for their holders instead. No index
-// finds a lease by its place, or by the card in its DUID.
-func (f *Finder) straysOn(v storage.View, link *config.Link) map[netip.Addr][]lease.Lease {
-	if found, ok := f.strays[link]; ok {
-		return found
-	}
-	found, read := map[netip.Addr][]lease.Lease{}, 0
-	for _, sub := range link.Subnets {
-		for l := range v.Leases(sub.Prefix.Addr()) {
-			if read == straysScanned || !sub.Prefix.Contains(l.Addr) {
-				break
-			}
-			read++
-			if v.Reservations().Has(l.Addr) {
-				continue
-			}
-			if r, ok := link.ReservationFor(new(v.Config().Holder(&l))); ok && r.Address != l.Addr {
-				found[r.Address] = append(found[r.Address], l)
-			}
+		if k.Length != 0 {
+			out = append(out, v.PrefixesOfCard(key)...)
 		}
 	}
-	if f.strays == nil {
-		f.strays = map[*config.Link]map[netip.Addr][]lease.Lease{}
+	if olddevice.IsForPlace(r) && l.StatusAt(v.Clock()) != lease.Bound || len(r.Hardware) > 0 && l.CHAddr == "" {
+		out = append(out, f.straysOn(v, link)[k.Addr]...)
 	}
-	f.strays[link] = found
-	return found
+	return slices.DeleteFunc(out, func(p lease.Lease) bool {
+		isOther := p.Addr != k.Addr && p.Addr != l.Addr
+		return !isOther || !link.Contains(p.Addr) || p.StatusAt(v.Clock()) != lease.Bound
+	})
 }

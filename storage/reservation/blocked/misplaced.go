@@ -81,11 +81,11 @@ func Misplaced(v storage.View, a netip.Addr) (m Misplacement, ok bool) {
 	}
 	r := m.Reservation.Reservation
 	sub, _ := v.Config().SubnetOf(m.Reserved)
-	k, own, held := stateOf(v, sub, r, m.Reserved)
+	k, own, held := stateOf(v, sub, r, m.Reserved, m.Bits)
 	granted := own.Status == lease.Bound || own.Status == lease.Released
 	k.Own = granted && olddevice.Lists(v.Config(), r, &own)
 	k.Asker = l
-	k.ByHand = m.Bits != 0 || k.Own && !isForDevice(m.Reservation) && own.StatusAt(v.Clock()) == lease.Bound
+	k.ByHand = k.Own && !isForDevice(m.Reservation) && own.StatusAt(v.Clock()) == lease.Bound
 	if held {
 		k.judge(v, sub, r, &own)
 	}

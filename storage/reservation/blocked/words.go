@@ -3,12 +3,14 @@ package blocked
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"strings"
 
 	"port67/storage"
 	"port67/storage/lease"
 )
+
+// FormatReserved returns the blocked address, or the prefix with its length.
+func (k *Block) FormatReserved() string { return lease.FormatUnit(k.Addr, k.Length) }
 
 // Holder returns the card of the lease in the way, or its key if the card does not tell it from the asker.
 func (k *Block) Holder() string {
@@ -37,14 +39,22 @@ func (k *Block) Reason(until string) string {
 	switch {
 	case k.Unproven:
 		return fmt.Sprintf("%v is booked for %s%s, and that lease does not show whether its holder is the "+
-			"reserved device", k.Addr, holder, until)
+			"reserved device", k.FormatReserved(), holder, until)
 	case k.onOneCard():
 		holder = OtherIdentity(l)
 	case k.Asker.Client == "" && !strings.HasSuffix(string(l.Client), l.CHAddr):
 		holder += " (a device that keeps the identifier " + l.Client.String() + " may continue that lease)"
 	}
-	return fmt.Sprintf("the device cannot get its reserved address %v%s, because the address is booked for %s",
-		lease.FormatUnit(k.Addr, l.Bits), until, holder)
+	noun := "address"
+	if k.Length != 0 {
+		noun = "prefix"
+	}
+	booked := "the " + noun
+	if !k.isExact(l) {
+		booked = lease.FormatUnit(l.Addr, l.Bits)
+	}
+	return fmt.Sprintf("the device cannot get its reserved %s %s%s, because %s is booked for %s",
+		noun, k.FormatReserved(), until, booked, holder)
 }
 
 // Remedy says how to remove the lease in the way.
@@ -60,9 +70,9 @@ func (k *Block) Remedy() string {
 	case k.HasIPv6: // A DHCPv6 client keeps its old address next to the new one.
 		gone = "that device is off"
 	}
-	command := FreeingCommand(k.Addr)
+	command := k.FreeingCommand()
 	if k.ByHand {
-		command = "dhcpctl lease delete " + lease.FormatUnit(k.Addr, k.Lease.Bits) + " --force"
+		command = "dhcpctl lease delete " + lease.FormatUnit(k.Lease.Addr, k.Lease.Bits) + " --force"
 	}
 	if k.Unproven {
 		return fmt.Sprintf("if the holder is another device, and %s, run %s", gone, command)
@@ -70,9 +80,9 @@ func (k *Block) Remedy() string {
 	return fmt.Sprintf("if %s, run %s, and restart this device", gone, command)
 }
 
-// FreeingCommand returns the command that frees a reserved address.
-func FreeingCommand(a netip.Addr) string {
-	return "dhcpctl reservation update " + a.String() + " --old-device-gone"
+// FreeingCommand returns the command that frees the reserved address or prefix.
+func (k *Block) FreeingCommand() string {
+	return "dhcpctl reservation update " + k.FormatReserved() + " --old-device-gone"
 }
 
 // OtherIdentity describes the holder of l to a device with the same card.

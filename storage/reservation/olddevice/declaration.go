@@ -7,6 +7,7 @@
 package olddevice
 
 import (
+	"net/netip"
 	"slices"
 
 	"port67/storage/config"
@@ -27,7 +28,7 @@ type Form uint8
 
 // The forms of a declaration.
 const (
-	// ByAddress is a request that names an address, and changes nothing.
+	// ByAddress is a request that names an address or a prefix, and changes nothing.
 	ByAddress Form = iota + 1
 	// ByReservation is a request about a reservation that writes none of its identifiers.
 	ByReservation
@@ -47,6 +48,8 @@ type Declaration struct {
 	// Was and Now are the reservation before and after the request. Was is empty for a new reservation, and
 	// BySetting needs only Now.
 	Was, Now *config.Reservation
+	// Named is the address, or the start of the prefix, that a request of the form ByAddress names.
+	Named netip.Addr
 	// AmongReplacements is set for ByRow if some row of the table replaces a device.
 	AmongReplacements bool
 	// First is the declaration that ByOtherVersion continues. Blocker is the lease that blocks the address of
@@ -55,13 +58,32 @@ type Declaration struct {
 	Blocker *lease.Lease
 }
 
-// Covers reports whether the declaration is about the holder of l, the lease that blocks the address of Now.
+// IsAbout reports whether the declaration may be meant for a, which is the address of Now or the start of its
+// prefix. A request that names or changes only one of the two is meant for that one.
+func (s Declaration) IsAbout(a netip.Addr) bool {
+	if s.Form == ByAddress {
+		return a == s.Named
+	}
+	if a == s.Now.Address {
+		return s.Was.Address != a || s.movesNothing() || !s.Now.Prefix.IsValid()
+	}
+	return s.Was.Prefix != s.Now.Prefix || s.movesNothing() || !s.Now.Address.IsValid()
+}
+
+// movesNothing reports whether the request changes neither the address nor the prefix.
+func (s Declaration) movesNothing() bool {
+	return s.Was.Address == s.Now.Address && s.Was.Prefix == s.Now.Prefix
+}
+
+// Covers reports whether the declaration is about the holder of l, the lease that blocks the address or the
+// prefix of Now.
 func (s Declaration) Covers(v State, l *lease.Lease) bool {
 	switch s.Form {
 	case ByAddress:
 		return true
 	case BySetting:
-		return l.Reserved && !Lists(v.Config(), s.Now, l) && !MayHaveLeft(v.Level(), s.Now, l)
+		passedOn := l.Reserved && (l.Bits == 0 || l.Addr == s.Now.Prefix.Addr())
+		return passedOn && !Lists(v.Config(), s.Now, l) && !MayHaveLeft(v.Level(), s.Now, l)
 	case ByOtherVersion:
 		return s.continuesTo(v, l)
 	case ByRow:
@@ -80,7 +102,7 @@ func (s Declaration) meansHolder(v State, l *lease.Lease) bool {
 		return true
 	case moved && l.Addr.Is6(): // A DHCPv6 client keeps its old address next to the new one.
 		return false
-	case s.Was.Address != l.Addr: // The request asks for this address.
+	case !reserves(s.Was, l): // The request asks for this address.
 		return !mayRunOnIPv4(v, l) || !hasOwnReservation(v, l)
 	case s.Form == ByIdentifier: // The request may repeat one that took another device out.
 		return false
@@ -116,7 +138,7 @@ func (s Declaration) rowApplies(v State, l *lease.Lease) bool {
 // continuesTo is Covers for ByOtherVersion. The first matching case decides.
 func (s Declaration) continuesTo(v State, l *lease.Lease) bool {
 	first := s.First
-	aboutDevice := first.Form == ByReservation && first.Was.Address == first.Now.Address
+	aboutDevice := first.Form == ByReservation && first.movesNothing()
 	switch {
 	case first.Replaces():
 		return first.takesOut(v, l)

@@ -2,6 +2,7 @@ package olddevice
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"port67/internal/feature"
@@ -27,6 +28,22 @@ func IsForPlace(r *config.Reservation) bool {
 	return len(r.CircuitID)+len(r.RemoteID)+len(r.RelayID) > 0
 }
 
+// reserves reports whether l has the address of r, or a part of its prefix.
+func reserves(r *config.Reservation, l *lease.Lease) bool {
+	if l.Bits == 0 {
+		return r.Address == l.Addr
+	}
+	return r.Prefix.Overlaps(netip.PrefixFrom(l.Addr, int(l.Bits)))
+}
+
+// ReservedFor returns the address of r or, if l is a delegated prefix, the start of its prefix.
+func ReservedFor(r *config.Reservation, l *lease.Lease) netip.Addr {
+	if l.Bits == 0 {
+		return r.Address
+	}
+	return r.Prefix.Addr()
+}
+
 func isRunning(v State, l *lease.Lease) bool { return l.StatusAt(v.Clock()) == lease.Bound }
 
 // cameByReservation reports whether the holder of l got its address by a reservation, and not from a pool.
@@ -37,14 +54,14 @@ func cameByReservation(v State, l *lease.Lease) bool {
 	return l.Reserved
 }
 
-// hasOwnReservation reports whether another address on the link is reserved for the holder of l.
+// hasOwnReservation reports whether the holder of l has another reserved address or prefix on the link.
 func hasOwnReservation(v State, l *lease.Lease) bool {
 	sub, ok := v.Config().SubnetOf(l.Addr)
 	if !ok {
 		return false
 	}
 	r, found := sub.Link.ReservationFor(new(v.Config().Holder(l)))
-	return found && r.Address.IsValid() && r.Address != l.Addr
+	return found && ReservedFor(r.Reservation, l).IsValid() && !reserves(r.Reservation, l)
 }
 
 // hasMoved reports whether the holder of l has taken another address on the same link. A DHCPv6 client renews
