@@ -19,6 +19,7 @@ import (
 	"port67/cluster/salvage"
 	"port67/cluster/splitbrain"
 	"port67/cluster/trust"
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/disk"
@@ -166,6 +167,9 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 		commands, revision = nil, storage.ViewOf(old).Revision()
 	}
 	if first != nil {
+		if node.Level < feature.DefaultAsMax {
+			first.Config.FillMaximums()
+		}
 		commands = append(commands, storage.SetConfig{
 			Expected: revision, Config: first.Config, Source: first.Source, Author: first.Author,
 			Comment: "first configuration", Wall: now.Unix(),

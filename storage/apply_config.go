@@ -108,6 +108,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.followSources(compiled.Config)
 	s.leases.CountBy(counter(compiled), countUnder(s.config, compiled))
 	s.revision++
+	s.noteReplaced(compiled)
 	s.awaitNewConfig(compiled)
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
 	s.distrustOverlapped(compiled)
@@ -199,11 +200,11 @@ func compileConfig(c *config.Config, level uint32) (*config.Compiled, error) {
 	if level < feature.Defaults {
 		c.PinFormerDefaults()
 	}
-	compiled, problems := config.Compile(c)
+	compiled, problems := config.CompileAt(c, level)
 	if len(problems) > 0 {
 		return nil, problemsError(problems)
 	}
-	return compiled.AsOf(level), nil
+	return compiled, nil
 }
 
 // trimHistory drops the revisions that exceed the limits, in place.

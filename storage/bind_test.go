@@ -225,7 +225,7 @@ func TestBind_P5_ReservationMoves_V4_079(t *testing.T) {
 // send.
 func TestBind_P3_NothingLowersABooking(t *testing.T) {
 	const a = "10.67.0.12"
-	w := newWorld(t, office(earlyReuse))
+	w := newWorld(t, office(earlyReuse, upToADay))
 	b := selecting(1, a)
 	b.AskedLease = 86400
 	long := w.must(b).Lease
@@ -262,10 +262,11 @@ func TestBind_ToldIsBooked_V4_072_V4_074_V4_075(t *testing.T) {
 		told   lease.Seconds
 	}{
 		{"V4-072 below the least", office(), 10, 300},
-		{"V4-072 within", office(), 7000, 7000},
-		{"V4-072 beyond the most", office(), 7776000, 86400},
+		{"V4-072 within", office(upToADay), 7000, 7000},
+		{"V4-072 beyond the most", office(upToADay), 7776000, 86400},
+		{"V4-072 beyond the default", office(), 7776000, 3600},
 		{"V4-073 nothing", office(), 0, 3600},
-		{"V4-074 without end, not allowed", office(), lease.Infinite, 86400},
+		{"V4-074 without end, not allowed", office(upToADay), lease.Infinite, 86400},
 		{"V4-075 without end, allowed", office(forever), lease.Infinite, lease.Infinite},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -64,23 +64,15 @@ type SlowPool struct {
 	Until lease.Instant
 }
 
-// awaitBOOTP records the pools from which BOOTP clients may have got addresses under configuration c, up to
-// the instant since. leaseIn returns their longest lease in a pool, or 0. The recovery of the other pools
-// does not wait for these clients.
-func (s *State) awaitBOOTP(c *config.Compiled, since lease.Instant,
-	leaseIn func(*config.CompiledPool) lease.Seconds,
-) {
+// awaitBOOTP records the pools from which BOOTP clients may have got addresses. endIn returns the end of their
+// last lease in the pool with that index. The recovery of the other pools does not wait for these clients.
+func (s *State) awaitBOOTP(pools []lease.Range, endIn func(int) lease.Instant) {
 	s.recovery.slowPools = slices.Clone(s.recovery.slowPools) // A frozen state may share the list.
-	for _, pool := range c.AllPools() {
-		span := leaseIn(pool)
-		if span == 0 || pool.Range.First.Is6() {
-			continue
-		}
-		until := endOfLease(&c.Booking, since, span)
-		same := func(p SlowPool) bool { return p.Range == lease.Range(pool.Range) }
-		i := slices.IndexFunc(s.recovery.slowPools, same)
+	for n, pool := range pools {
+		until := endIn(n)
+		i := slices.IndexFunc(s.recovery.slowPools, func(p SlowPool) bool { return p.Range == pool })
 		if i < 0 {
-			s.recovery.slowPools = append(s.recovery.slowPools, SlowPool{lease.Range(pool.Range), until})
+			s.recovery.slowPools = append(s.recovery.slowPools, SlowPool{pool, until})
 			continue
 		}
 		s.recovery.slowPools[i].Until = max(s.recovery.slowPools[i].Until, until)

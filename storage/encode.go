@@ -175,6 +175,9 @@ func writeHistory(s *State, b []byte) []byte {
 		b = binary.AppendVarint(b, r.Wall)
 		b = binary.AppendVarint(b, int64(r.At))
 	}
+	for i := range s.replaced {
+		b = s.replaced[i].append(b)
+	}
 	return b
 }
 
@@ -184,6 +187,9 @@ func parseHistory(s *State, p *parser) {
 			Revision: p.uvarint(), Source: p.text(), Author: p.text(), Comment: p.text(),
 			Wall: p.varint(), At: lease.Instant(p.varint()),
 		})
+	}
+	for len(p.rest) > 0 && p.err == nil {
+		s.replaced = append(s.replaced, parseReplaced(p))
 	}
 }
 

@@ -27,8 +27,12 @@ func TestRestoreWait_NamesTheCause(t *testing.T) {
 		want       string
 	}{
 		{"the defaults", officeFile("", "", ""), Level, nil,
+			"for 2h5m, because the lease time is 1h (the default)" + factor},
+		{"the defaults before finalize", officeFile("", "", ""), beforeDefaultAsMax, nil,
 			"for 2h5m, because the lease time is 1h (the default)" + factor + probe},
 		{"a phone", officeFile("", "", ""), Level, []Command{phone},
+			"for 2h5m, because the lease time is 1h (the default)" + factor},
+		{"a phone under a maximum", officeFile("lease: {max: 24h}", "", ""), Level, []Command{phone},
 			"for 48h32m, because the lease time of 10.67.0.12 is 24h (a client can request up to lease.max)" + factor},
 		{"a phone under a single lease time", officeFile("lease: 1h", "", ""), Level, []Command{phone},
 			"for 2h5m, because the lease time is 1h (set at the top of the configuration)" + factor},
@@ -37,7 +41,7 @@ func TestRestoreWait_NamesTheCause(t *testing.T) {
 			"until you end the recovery, because the lease time is infinite (set in the reservation for " +
 				"hardware 02:67:00:00:00:01 at 10.67.0.50, on the same link)"},
 		{"a class", officeFile(`classes: [{name: a, test: "true", lease: 8h}]`, "", ""), Level, nil,
-			"for 16h13m, because the lease time is 8h (set in class a)" + factor + probe},
+			"for 16h13m, because the lease time is 8h (set in class a)" + factor},
 		{"settings by class", officeFile(`classes: [{name: a, test: "true"}]`,
 			"lease: 1h, by-class: [{classes: [a], lease: 8h}]", ""), Level, nil,
 			"for 16h13m, because the lease time is 8h (set by class for a, in subnet 10.67.0.0/24)" + factor},
@@ -105,7 +109,7 @@ func TestRestoreWait_KeepsAnEarlierRecovery(t *testing.T) {
 }
 
 func TestRestoreWait_ReadsTheLeasesInPieces(t *testing.T) {
-	w := newWorld(t, decoded(t, "subnets: [{prefix: 10.67.0.0/16, pools: [10.67.0.1-10.67.9.255]}]"))
+	w := newWorld(t, decoded(t, "lease: {max: 24h}\nsubnets: [{prefix: 10.67.0.0/16, pools: [10.67.0.1-10.67.9.255]}]"))
 	var binds []Command
 	for i := 1; i <= forecastPiece+1; i++ {
 		b := Bind{Client: client(0), Addr: netip.AddrFrom4([4]byte{10, 67, byte(i >> 8), byte(i)}), Mode: Selecting}

@@ -30,11 +30,11 @@ func (f Frozen) Fork() (*State, error) {
 	s.leases, s.reservations = f.leases.Fork(), f.book.Copy()
 	s.revision, s.text = f.settled.revision, f.settled.text
 	if f.config != nil { // The original's compiled configuration refers to the original's reservations.
-		compiled, problems := config.Compile(f.config.Config)
+		compiled, problems := config.CompileAt(f.config.Config, s.level)
 		if len(problems) > 0 {
 			return nil, problemsError(problems)
 		}
-		s.config = compiled.AsOf(s.level).Beside(s.reservations)
+		s.config = compiled.Beside(s.reservations)
 	}
 	return s, nil
 }

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"port67/internal/feature"
+	"port67/storage/config"
 	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
 	"port67/storage/reservation/olddevice"
@@ -28,7 +29,26 @@ func (s *State) raiseLevel(level uint32) {
 	if s.reaches(feature.FirmLeases, level) {
 		s.storeTerms()
 	}
+	if s.reaches(feature.DefaultAsMax, level) {
+		s.dropFilledMaximums()
+	}
 	s.level = level
+}
+
+// dropFilledMaximums removes each lease.max that the stored configuration has only because members below
+// feature.DefaultAsMax need it. The caller compiles the configuration again.
+func (s *State) dropFilledMaximums() {
+	if len(s.history) == 0 {
+		return
+	}
+	c, err := config.Unmarshal(s.text)
+	if err != nil || !c.DropFilledMaximums(s.history[len(s.history)-1].Source) {
+		return
+	}
+	if text, err := c.Marshal(); err == nil {
+		s.text = text
+		s.settled.changed()
+	}
 }
 
 // storeTerms stores the terms of all running bookings, on the way to feature.FirmLeases. Until then, the

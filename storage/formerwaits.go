@@ -42,7 +42,15 @@ func (s *State) awaitEstimates(c *config.Compiled) {
 	})
 	s.closeRanges(pools, subnets, s.out(c, c.UsualLease()))
 	s.recovery.doubt = max(s.recovery.doubt, s.out(c, c.LongestLease()))
-	s.awaitBOOTP(c, s.clock, c.BOOTPLease)
+	var slow []lease.Range
+	var ends []lease.Instant
+	for _, p := range c.AllPools() {
+		if span := c.BOOTPLease(p); span != 0 && p.Range.First.Is4() {
+			slow = append(slow, lease.Range(p.Range))
+			ends = append(ends, s.out(c, span))
+		}
+	}
+	s.awaitBOOTP(slow, func(i int) lease.Instant { return ends[i] })
 }
 
 // awaitLongerEstimates begins all waits again if the new configuration c has longer leases in any subnet. It

@@ -164,6 +164,7 @@ func (s *State) beginRecovery(c BeginRecovery) Result {
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
 	s.noteTakeOver()
 	s.closePools(c.Wall)
+	s.awaitReplaced(c.Since)
 	s.reassign(func() []netip.Addr { return s.reservedSince(c.Since) })
 	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
 		if l.Last >= c.Since {
@@ -182,7 +183,7 @@ func (s *State) awaitNewConfig(c *config.Compiled) {
 	case p.unjudged != 0 && !s.before(feature.Ceilings):
 		s.awaitCeilings(s.grantsUnder(c))
 	case p.progress.tookOverAt != 0 && s.awaitsOldClients():
-		s.awaitCeilings(oldGrants{config: c, level: s.level, end: p.progress.tookOverAt})
+		s.awaitCeilings(oldGrants{grantTerms: grantTermsOf(c, s.level), level: s.level, end: p.progress.tookOverAt})
 	case p.tookOver != 0 && s.recovering():
 		s.awaitLongerEstimates(c)
 	}

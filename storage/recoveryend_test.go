@@ -9,7 +9,7 @@ import (
 
 // A long lease that has ended does not lengthen the recovery.
 func TestRevive_IgnoresLeasesThatHaveEnded(t *testing.T) {
-	old := newWorld(t, office())
+	old := newWorld(t, office(upToADay))
 	young := revived(t, old.snapshot())
 	long := selecting(4, "10.67.0.12")
 	long.AskedLease = lease.Infinite

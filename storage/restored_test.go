@@ -236,6 +236,7 @@ func (w *world) closedFor() map[string]lease.Seconds {
 
 // campus adds to the office a second pool, an unused subnet with leases of eight days, and IPv6.
 func campus(c *config.Config) {
+	upToADay(c)
 	c.Subnets[0].Pools = append(c.Subnets[0].Pools, config.Pool{Range: span("10.67.0.30", "10.67.0.39")})
 	unused := config.Subnet{
 		Prefix: netip.MustParsePrefix("10.68.0.0/24"), Pools: []config.Pool{{Range: span("10.68.0.10", "10.68.0.19")}},

@@ -24,8 +24,9 @@ type restoreEvidence struct {
 	contested []netip.Addr
 	// proposed is the last configuration in the entries that follow; nil if they have none.
 	proposed *config.Compiled
-	// awaited holds the longest request that foreseeRequest has seen under the configuration in force.
-	awaited oldGrants
+	// awaited holds the longest request that foreseeRequest has seen under the configuration awaitedUnder.
+	awaited      oldGrants
+	awaitedUnder *config.Compiled
 }
 
 // Foresee examines an entry that follows s but will not be applied, because s is restored to an earlier
@@ -112,12 +113,15 @@ func (s *State) foreseeRequest(asked lease.Seconds) {
 	}
 	h := &s.recovery.evidence
 	inForce := h.configInForce()
-	if inForce == nil || inForce == h.awaited.config && asked <= h.awaited.asked {
+	if inForce == nil || inForce == h.awaitedUnder && asked <= h.awaited.asked {
 		return
 	}
-	h.awaited = s.grantsUnder(inForce)
+	if inForce != h.awaitedUnder {
+		h.awaited = s.grantsUnder(inForce)
+		h.awaitedUnder = inForce
+	}
 	h.awaited.asked = asked
-	if s.out(inForce, ceilingAsOf(inForce.Ceilings.Highest(), h.awaited.level).For(asked)) > everywhere {
+	if s.out(inForce, ceilingAsOf(h.awaited.ceilings.Highest(), h.awaited.level).For(asked)) > everywhere {
 		s.awaitCeilings(h.awaited)
 	}
 }
@@ -186,6 +190,7 @@ func (s *State) allowForLeases(future *State) {
 		// In IPv6, the systems that match one reservation are separate clients.
 		_, forHolder := s.reservedFor(&o)
 		if l.Client == o.Client || forHolder && o.Addr.Is4() && l.FreeFrom() <= s.clock {
+			s.keepBOOTP(l, o)
 			continue
 		}
 		s.contest(o.Addr, o.Bits)
@@ -193,6 +198,21 @@ func (s *State) allowForLeases(future *State) {
 			slow := SlowPool{lease.Range{First: o.Addr, Last: o.Addr}, o.Reusable}
 			s.recovery.slowPools = append(s.recovery.slowPools, slow)
 		}
+	}
+}
+
+// keepBOOTP stores later, which the old cluster has booked after the restored moment, in place of the lease
+// earlier, if later is a longer BOOTP lease. Its device never renews, and no recovery waits for a reserved one.
+func (s *State) keepBOOTP(earlier, later lease.Lease) {
+	if s.before(feature.LaterBOOTP) || !later.BOOTP || later.Status != lease.Bound ||
+		later.Reusable <= earlier.Reusable {
+		return
+	}
+	later.Start = min(later.Start, s.clock)
+	later.Last = min(later.Last, s.clock)
+	s.leases.Put(later)
+	if s.recovery.evidence.gap {
+		s.distrust(later)
 	}
 }
 

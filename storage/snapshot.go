@@ -81,6 +81,7 @@ func (s *State) Freeze() Frozen {
 		settled: State{
 			identity: s.identity, level: s.level, revision: s.revision, text: s.text,
 			history:  s.history, // never changed in place
+			replaced: s.replaced,
 			recovery: s.recovery, dated: s.dated, sources: s.sources, ended: s.ended,
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses, calendar: s.calendar,
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,

@@ -92,6 +92,7 @@ type State struct {
 	config   *config.Compiled      // nil until the first configuration is set
 	text     []byte                // config as it is stored in snapshots
 	history  []Revision            // oldest first
+	replaced []replacedConfig      // oldest first; never changed in place (level 11)
 	buckets  [lease.Buckets]NodeID // call noteOwners after a change
 	epoch    uint64
 	nodes    []Node             // sorted by ID; call noteNodes after a change

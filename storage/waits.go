@@ -84,15 +84,34 @@ func rangeOf(sub *config.CompiledSubnet) lease.Range {
 
 // oldGrants describes the grants of the old cluster under one configuration.
 type oldGrants struct {
-	config *config.Compiled
-	level  uint32        // the feature level of that cluster
-	end    lease.Instant // they were made before this instant of the new cluster
-	asked  lease.Seconds // the longest lease time that a client is known to have requested, or 0
+	grantTerms
+	level uint32        // the feature level of that cluster
+	end   lease.Instant // they were made before this instant of the new cluster
+	asked lease.Seconds // the longest lease time that a client is known to have requested, or 0
+}
+
+// grantTerms are the parts of a configuration that decide how long its leases can last.
+type grantTerms struct {
+	ceilings *config.CeilingTable
+	booking  config.Booking
+	bootp    []lease.Range // the pools that serve BOOTP clients
+}
+
+// grantTermsOf returns the terms of c in a cluster at that feature level.
+func grantTermsOf(c *config.Compiled, level uint32) grantTerms {
+	t := grantTerms{ceilings: c.CeilingsAt(level), booking: c.Booking}
+	for _, p := range c.AllPools() {
+		if p.Range.First.Is4() && t.ceilings.At(p.Range.First).BOOTP != 0 {
+			t.bootp = append(t.bootp, lease.Range(p.Range))
+		}
+	}
+	return t
 }
 
 // grantsUnder returns the grants that the old cluster may have made under c, for a recovery that begins now.
 func (s *State) grantsUnder(c *config.Compiled) oldGrants {
-	return oldGrants{config: c, level: cmp.Or(s.recovery.predecessor.unjudged, s.level), end: s.clock}
+	level := cmp.Or(s.recovery.predecessor.unjudged, s.level)
+	return oldGrants{grantTerms: grantTermsOf(c, level), level: level, end: s.clock}
 }
 
 // longest returns the longest lease time among g for addresses with the Ceiling c.
@@ -114,16 +133,16 @@ func (s *State) awaitLeases(running runningLeases) {
 
 // awaitCeilings closes each address until all leases of g have ended. Several calls add up, in any order.
 func (s *State) awaitCeilings(g oldGrants) {
-	table := g.config.Ceilings
-	booking := &g.config.Booking
+	table := g.ceilings
+	booking := &g.booking
 	var ranges []rangeWait
 	for span := range table.Spans() {
 		ranges = append(ranges, rangeWait{span.Range, endOfLease(booking, g.end, g.longest(span.Ceiling))})
 	}
 	s.closeRanges(ranges, nil, endOfLease(booking, g.end, g.longest(table.Highest())))
 	s.recovery.doubt = max(s.recovery.doubt, endOfLease(booking, g.end, table.Highest().Asked))
-	s.awaitBOOTP(g.config, g.end, func(p *config.CompiledPool) lease.Seconds {
-		return table.At(p.Range.First).BOOTP
+	s.awaitBOOTP(g.bootp, func(i int) lease.Instant {
+		return endOfLease(booking, g.end, table.At(g.bootp[i].First).BOOTP)
 	})
 }
 

@@ -189,3 +189,13 @@ const (
 	// EdgesLast chooses a free IPv4 address that ends in .0 or .255 only if the link has no other.
 	EdgesLast = 11
 )
+
+// Level 11.
+const (
+	// DefaultAsMax gives a client at most its default lease time if no level sets lease.max.
+	DefaultAsMax = 11
+	// ReplacedConfigs lets a take-over wait for the leases of the configurations of its last minute.
+	ReplacedConfigs = 11
+	// LaterBOOTP keeps the BOOTP leases that a restore has read after the restored moment.
+	LaterBOOTP = 11
+)

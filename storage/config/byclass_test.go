@@ -107,7 +107,7 @@ func TestEffectiveFor_ValueOverItsTemplate(t *testing.T) {
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}
-		if got := c.AsOf(level).EffectiveFor(nil, nil, nil, classes).BootFile; got != want {
+		if got := c.asOf(level).EffectiveFor(nil, nil, nil, classes).BootFile; got != want {
 			t.Errorf("at feature level %d: boot file %q, want %q", level, got, want)
 		}
 	}

@@ -58,6 +58,7 @@ func (r reach) or(other reach) reach {
 			usual:  max(r.usual, other.usual),
 			most:   max(r.most, other.most),
 			single: r.single || other.single,
+			former: r.former,
 		},
 		keepExpiry: r.keepExpiry || other.keepExpiry,
 		bootpOn:    max(r.bootpOn, other.bootpOn),
@@ -315,3 +316,8 @@ func (t *CeilingTable) Highest() Ceiling { return t.highest }
 
 // Spans returns the ranges that have their own Ceiling, ascending and disjoint.
 func (t *CeilingTable) Spans() iter.Seq[CeilingSpan] { return slices.Values(t.spans) }
+
+// Equal reports whether t and other have the same spans and ceilings.
+func (t *CeilingTable) Equal(other *CeilingTable) bool {
+	return t.highest == other.highest && slices.Equal(t.spans, other.spans)
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 	"port67/storage/option"
 	"port67/storage/reservation"
@@ -180,19 +181,25 @@ type CompiledReservation struct {
 
 // Compile resolves inheritance in c and builds the indexes, or returns the problems of c. It retains c, so
 // the caller must not change c afterwards.
-func Compile(c *Config) (*Compiled, []Problem) {
-	if problems := c.Validate(); len(problems) > 0 {
+func Compile(c *Config) (*Compiled, []Problem) { return CompileAt(c, feature.Latest) }
+
+// CompileAt is Compile with the rules of all members of a cluster at that feature level.
+func CompileAt(c *Config, level uint32) (*Compiled, []Problem) {
+	defaults := defaultsAt(level)
+	if problems := c.validateUnder(defaults); len(problems) > 0 {
 		return nil, problems
 	}
-	return compile(c), nil
+	return compileUnder(c, defaults).asOf(level), nil
 }
 
 // compile is Compile for a Config that is known to be valid.
-func compile(c *Config) *Compiled {
+func compile(c *Config) *Compiled { return compileUnder(c, defaultSettings()) }
+
+func compileUnder(c *Config, defaults *Effective) *Compiled {
 	all := c.withDefaults()
 	out := &Compiled{
 		Config:        c,
-		Global:        defaultSettings().under(&c.Settings),
+		Global:        defaults.under(&c.Settings),
 		Booking:       all.Booking,
 		Renewals:      all.Renewals,
 		Decline:       all.Decline,

@@ -12,8 +12,8 @@ import (
 
 // defaultSettings returns the settings that apply if nothing is configured.
 //
-//	lease      1 h, between 5 min and 24 h: short enough that an address comes back within the day, long
-//	           enough that renewals are rare; option 51 is clamped to the bounds (RFC 2131 §4.3.1)
+//	lease      1 h: short enough that an address comes back within the day, long enough that renewals
+//	           are rare; option 51 is clamped to between 5 min and that time (RFC 2131 §4.3.1)
 //	pressure   at 80 % pool usage or more, if lease.pressure.max is set
 //	T1, T2     one half and seven eighths of the lease time (RFC 2131 §4.4.5)
 //	authoritative     a roaming client is told at once that its old address is wrong (RFC 2131 §4.3.2)
@@ -28,6 +28,7 @@ func defaultSettings() *Effective {
 			_ = settings[i].preset(e, text) // A test reads every default.
 		}
 	}
+	e.LeaseMax = e.LeaseDefault
 	e.T2IPv6 = 800 // RFC 9915 §21.4
 	return e
 }
@@ -119,8 +120,8 @@ func (c *Compiled) inherited(sub *CompiledSubnet, pool *CompiledPool, res *Compi
 
 // Above returns the settings that the subnet with this prefix inherits, and the levels that set them,
 // outermost first. The subnet need not be configured. Settings for classes are left out.
-func (c *Config) Above(prefix netip.Prefix) (*Effective, []Level) {
-	e, levels := defaultSettings().under(&c.Settings), []Level{{"global", &c.Settings}}
+func (c *Config) Above(prefix netip.Prefix, featureLevel uint32) (*Effective, []Level) {
+	e, levels := defaultsAt(featureLevel).under(&c.Settings), []Level{{"global", &c.Settings}}
 	for i := range c.SharedNetworks {
 		if n := &c.SharedNetworks[i]; slices.Contains(n.Subnets, prefix) {
 			e, levels = e.under(&n.Settings), append(levels, Level{"shared network " + n.Name, &n.Settings})
@@ -207,8 +208,7 @@ func (e *Effective) with(l layer) *Effective {
 	for said := l.said; said != 0; said &= said - 1 {
 		settings[bits.TrailingZeros64(said)].inherit(&inner, l.Settings)
 	}
-	b := e.leaseBounds().under(&l.Lease)
-	inner.LeaseMin, inner.LeaseMax, inner.singleLease = b.least, b.most, b.single
+	inner.setLeaseBounds(e.leaseBounds().under(&l.Lease))
 	inner.Probe.Written = e.Probe.Written || l.Probe != Probe{}
 	inner.varyUnder(e, l.Settings)
 	return &inner

@@ -112,8 +112,8 @@ func TestEffectiveFor_SharesWhatIsTheSame(t *testing.T) {
 func TestCompile_Defaults(t *testing.T) {
 	c := compiled(t, &Config{Subnets: []Subnet{{Prefix: prefix("10.67.0.0/24")}}})
 	e := c.Links[0].Subnets[0].Effective
-	if e.LeaseDefault != 3600 || e.LeaseMin != 300 || e.LeaseMax != 86400 {
-		t.Errorf("lease %d, %d to %d; want 1h, 5m to 24h", e.LeaseDefault, e.LeaseMin, e.LeaseMax)
+	if e.LeaseDefault != 3600 || e.LeaseMin != 300 || e.LeaseMax != 3600 {
+		t.Errorf("lease %d, %d to %d; want 1h, 5m to 1h", e.LeaseDefault, e.LeaseMin, e.LeaseMax)
 	}
 	if e.T1 != 500 || e.T2 != 875 {
 		t.Errorf("V4-076: T1 %s and T2 %s, want 50%% and 87.5%%", e.T1, e.T2)

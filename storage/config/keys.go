@@ -244,8 +244,8 @@ var groupKeys = []Key{
 			"needs feature level 8.\n" +
 			"A client that requests a lease time gets that " +
 			"time, limited by `min` and `max`. `min` <= `default` <= `max` must hold at every level. If " +
-			"one of the three is not set at a level or above, it adapts to the others: with `{default: " +
-			"8d}`, `max` is 8d, too.",
+			"`default` or `min` is not set at a level or above, it adapts to the others: with `{max: 30m}`, " +
+			"`default` is 30m, too.",
 	},
 	{
 		Name: "probe", Source: "RFC 2131 §2.2, §3.1",

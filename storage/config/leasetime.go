@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -10,43 +11,93 @@ import (
 	"port67/storage/lease"
 )
 
-// leaseBounds are the lease times of one level, with nothing unset.
+// oneDay is the lease.max of a cluster below feature.DefaultAsMax, if no level sets that key.
+const oneDay lease.Seconds = 86400
+
+// leaseBounds are the lease times of one level after inheritance.
 type leaseBounds struct {
-	least, usual, most lease.Seconds
-	single             bool // most comes from the form lease: 1h
+	least, usual lease.Seconds
+	most         lease.Seconds // 0 if no level sets it; see longest
+	single       bool          // most comes from the form lease: 1h
+	former       bool          // the rules below feature.DefaultAsMax apply
 }
 
+// longest returns the longest time that a client can get by requesting one
+// (design/configuration.md#the-longest-lease).
+func (b leaseBounds) longest() lease.Seconds { return cmp.Or(b.most, b.usual) }
+
 func (e *Effective) leaseBounds() leaseBounds {
-	return leaseBounds{e.LeaseMin, e.LeaseDefault, e.LeaseMax, e.singleLease}
+	b := leaseBounds{least: e.LeaseMin, usual: e.LeaseDefault, single: e.singleLease, former: e.formerMax}
+	if e.hasMax {
+		b.most = e.LeaseMax
+	}
+	return b
+}
+
+// HasLeaseMax reports whether LeaseMax is a time of its own. Otherwise it follows LeaseDefault.
+func (e *Effective) HasLeaseMax() bool { return e.hasMax }
+
+func (e *Effective) setLeaseBounds(b leaseBounds) {
+	e.LeaseMin = b.least
+	e.LeaseMax = b.longest()
+	e.hasMax = b.most != 0
+	e.singleLease = b.single
 }
 
 // under returns the result of applying l on top of b. A single lease time lowers a longer minimum, and its
 // maximum rises to a longer default of an inner level (design/configuration.md#a-single-lease-time).
+// Any maximum rises to a default of more than a day, which needs no max next to it.
 func (b leaseBounds) under(l *LeaseTimes) leaseBounds {
 	override(&b.least, l.Min)
 	override(&b.usual, l.Default)
 	if l.Single {
 		b.least = min(b.least, b.usual)
 	}
+	long := !b.former && l.Default != nil && *l.Default > oneDay
 	if l.Max != nil {
 		b.most, b.single = *l.Max, l.Single
-	} else if b.single {
+	} else if b.single || long && b.most != 0 {
 		b.most = max(b.most, b.usual)
 	}
 	return b
 }
 
-// FitLeaseTimes adjusts the unset values among default, min and max to fit the configured values, so that a
-// default of eight days needs no explicit max. Code that reads user input calls it before Validate. It does
-// not change values that are already consistent.
+// FitLeaseTimes adjusts an unset default or min to fit the configured values, so that a default of one minute
+// needs no explicit min. Code that reads user input calls it before Validate. It does not change values that
+// are already consistent.
 func (c *Config) FitLeaseTimes() {
-	global := leaseTime{leaseBounds: defaultSettings().leaseBounds()}.fit(&c.Settings)
+	c.adjustLeaseTimes(defaultSettings(), func(outer leaseTime, l *LeaseTimes) leaseTime {
+		t := outer.with(l)
+		if *l == (LeaseTimes{}) {
+			return t
+		}
+		if !t.saidUsual {
+			follow(&l.Default, &t.usual, max(min(t.usual, t.longest()), t.least))
+		}
+		if !t.saidLeast {
+			follow(&l.Min, &t.least, min(t.least, t.usual))
+		}
+		return t
+	})
+}
+
+// adjustLeaseTimes calls adjust for each level of c, the outer levels first. adjust returns the lease times
+// that inner levels inherit.
+func (c *Config) adjustLeaseTimes(defaults *Effective, adjust func(leaseTime, *LeaseTimes) leaseTime) {
+	fit := func(outer leaseTime, s *Settings) leaseTime {
+		t := adjust(outer, &s.Lease)
+		for i := range s.ByClass {
+			adjust(t, &s.ByClass[i].Lease)
+		}
+		return t
+	}
+	global := fit(leaseTime{leaseBounds: defaults.leaseBounds()}, &c.Settings)
 	for i := range c.Classes {
-		global.fit(&c.Classes[i].Settings)
+		fit(global, &c.Classes[i].Settings)
 	}
 	networks := make(map[netip.Prefix]leaseTime)
 	for i := range c.SharedNetworks {
-		in := global.fit(&c.SharedNetworks[i].Settings)
+		in := fit(global, &c.SharedNetworks[i].Settings)
 		for _, p := range c.SharedNetworks[i].Subnets {
 			networks[p] = in
 		}
@@ -56,16 +107,16 @@ func (c *Config) FitLeaseTimes() {
 		if in, ok := networks[s.Prefix]; ok {
 			outer = in
 		}
-		outer = outer.fit(&s.Settings)
+		outer = fit(outer, &s.Settings)
 		for j := range s.Pools {
-			outer.fit(&s.Pools[j].Settings)
+			fit(outer, &s.Pools[j].Settings)
 		}
 		for j := range s.Reservations {
-			outer.fit(&s.Reservations[j].Settings)
+			fit(outer, &s.Reservations[j].Settings)
 		}
 	}
 	for i := range c.Reservations {
-		global.fit(&c.Reservations[i].Settings)
+		fit(global, &c.Reservations[i].Settings)
 	}
 }
 
@@ -76,28 +127,12 @@ type leaseTime struct {
 	saidLeast, saidUsual, saidMost bool
 }
 
-// fit completes the lease times of s, which inherits from t, and returns the effective lease times of s.
-func (t leaseTime) fit(s *Settings) leaseTime {
-	l := &s.Lease
+// with returns the result of applying l on top of t.
+func (t leaseTime) with(l *LeaseTimes) leaseTime {
 	t.leaseBounds = t.under(l)
 	t.saidLeast = t.saidLeast || l.Min != nil
 	t.saidUsual = t.saidUsual || l.Default != nil
 	t.saidMost = t.saidMost || l.Max != nil
-	if *l != (LeaseTimes{}) {
-		b := &t.leaseBounds
-		if !t.saidUsual {
-			follow(&l.Default, &b.usual, max(min(b.usual, b.most), b.least))
-		}
-		if !t.saidMost {
-			follow(&l.Max, &b.most, max(b.most, b.usual))
-		}
-		if !t.saidLeast {
-			follow(&l.Min, &b.least, min(b.least, b.usual))
-		}
-	}
-	for i := range s.ByClass {
-		t.fit(&s.ByClass[i].Settings)
-	}
 	return t
 }
 

@@ -92,12 +92,12 @@ func TestFitLeaseTimes(t *testing.T) {
 		wantAll, wantSubnet string // default, min, max
 	}{
 		{"Windows' eight days", said("8d", "", ""), LeaseTimes{}, "192h 5m 192h", "192h 5m 192h"},
-		{"a minute", said("1m", "", ""), LeaseTimes{}, "1m 1m 24h", "1m 1m 24h"},
+		{"a minute", said("1m", "", ""), LeaseTimes{}, "1m 1m 1m", "1m 1m 1m"},
 		{"only the longest", said("", "", "30m"), LeaseTimes{}, "30m 5m 30m", "30m 5m 30m"},
 		{"only the least", said("", "48h", ""), LeaseTimes{}, "48h 48h 48h", "48h 48h 48h"},
-		{"in a subnet", LeaseTimes{}, said("8d", "", ""), "1h 5m 24h", "192h 5m 192h"},
-		{"in order already", said("2h", "", ""), said("3h", "", ""), "2h 5m 24h", "3h 5m 24h"},
-		{"beyond what was said above", said("", "", "12h"), said("8d", "", ""), "1h 5m 12h", "192h 5m 12h"},
+		{"in a subnet", LeaseTimes{}, said("8d", "", ""), "1h 5m 1h", "192h 5m 192h"},
+		{"in order already", said("2h", "", ""), said("3h", "", ""), "2h 5m 2h", "3h 5m 3h"},
+		{"beyond what was said above", said("", "", "12h"), said("20h", "", ""), "1h 5m 12h", "20h 5m 12h"},
 	} {
 		c := office(t)
 		c.Lease, c.Subnets[2].Lease = tt.global, tt.subnet

@@ -144,11 +144,11 @@ func (c *Config) HasIPv6() bool {
 	return slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return s.Prefix.Addr().Is6() })
 }
 
-// AsOf makes c behave like all members of a cluster at that feature level: below level 3, the settings of a
+// asOf makes c behave like all members of a cluster at that feature level: below level 3, the settings of a
 // template take precedence over the settings of its values. Below level 4, no hardware address is read from a
 // DUID. Below level 5, a client identifier has no other forms. Below level 10, lease.min prevails over a
 // shorter lease.max. c must not be shared yet.
-func (c *Compiled) AsOf(level uint32) *Compiled {
+func (c *Compiled) asOf(level uint32) *Compiled {
 	c.opaqueDUIDs = level < feature.HardwareInDUID
 	c.exactIDs = level < feature.OtherForms
 	c.exactPrefixes = level < feature.Together

@@ -39,7 +39,7 @@ func TestReservationFor_OtherFormsOfAnIdentifier(t *testing.T) {
 		for level, want := range map[uint32]string{
 			feature.Latest: tt.want, feature.OtherForms: tt.want, feature.OtherForms - 1: tt.before,
 		} {
-			at := compiled(t, c).AsOf(level)
+			at := compiled(t, c).asOf(level)
 			s, _ := at.SubnetOf(addr("10.67.0.1"))
 			id := at.IdentityOf(lease.ClientIDKey([]byte(tt.sent)), lease.HardwareKey(1, []byte(tt.hardware)), "", nil)
 			got := ""

@@ -25,9 +25,10 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "lease.max", Default: "24h", Source: "RFC 2131 §4.3.1",
-			Text: "The longest lease time that a client can get by requesting one. DHCP clients get an " +
-				"infinite lease only if this key is `infinite`."},
+		Key{Name: "lease.max", Source: "RFC 2131 §4.3.1",
+			Text: "The longest lease time that a client can get by requesting one. If no level sets this " +
+				"key, a client gets at most its own default lease time; below feature level 11, it can get 24h " +
+				"if that is longer."},
 		optional(leaseTimes, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.Lease.Max, &e.LeaseMax
 		}),

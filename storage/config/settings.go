@@ -73,8 +73,12 @@ type Settings struct {
 // changed after Compile.
 type Effective struct {
 	LeaseDefault, LeaseMin, LeaseMax lease.Seconds
+	// hasMax is false if no level sets lease.max. LeaseMax then equals LeaseDefault.
+	hasMax bool
 	// singleLease is true if LeaseMax comes from the form lease: 1h.
 	singleLease bool
+	// formerMax is true below feature.DefaultAsMax.
+	formerMax bool
 	// PressureMax is the longest lease time once pool usage reaches PressureAbove; 0 if there is no such
 	// limit.
 	PressureAbove       Permille

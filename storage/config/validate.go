@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -48,8 +49,10 @@ const (
 // restored. So nodes of different releases must agree on the rules: Validate must accept and refuse the same
 // configurations as release 0.1.0, as long as a cluster can be at that release's feature level. Add new rules
 // to Contradictions.
-func (c *Config) Validate() []Problem {
-	v := &validator{config: c, definitions: c.Definitions(), global: defaultSettings()}
+func (c *Config) Validate() []Problem { return c.validateUnder(defaultSettings()) }
+
+func (c *Config) validateUnder(defaults *Effective) []Problem {
+	v := &validator{config: c, definitions: c.Definitions(), defaults: defaults, global: defaults}
 	v.classNames = ReadyMade()
 	for i := range c.Classes {
 		v.classNames = append(v.classNames, c.Classes[i].Name)
@@ -87,6 +90,7 @@ func (c *Config) Validate() []Problem {
 type validator struct {
 	config      *Config
 	definitions *option.Definitions
+	defaults    *Effective // of the feature level; nil means the latest
 	global      *Effective
 	problems    []Problem
 	family      Family // of the subnet being checked; AnyFamily outside subnets
@@ -119,7 +123,7 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 		return outer
 	}
 	checkValues(v, path, inheritedKeys, s)
-	v.lifetimes(path, s, inner)
+	v.lifetimes(path, s, outer, inner)
 	if a := s.NextServer; a.IsValid() && (!a.Is4() || a.IsMulticast() || a == broadcast) {
 		v.problem(path+".next-server", "%s is not a valid IPv4 address for a server: use a unicast address, or "+
 			"0.0.0.0 for none", a)
@@ -178,12 +182,17 @@ func checkValues[H any](v *validator, path string, keys []Entry[H], h *H) {
 
 // lifetimes checks lease times and timers together with the values that this level inherits (RFC 2131 §4.3.1,
 // §4.4.5).
-func (v *validator) lifetimes(path string, s *Settings, e *Effective) {
+func (v *validator) lifetimes(path string, s *Settings, outer, e *Effective) {
 	v.pressure(path+".lease.pressure", s, e)
-	if s.Lease != (LeaseTimes{}) && (e.LeaseMin > e.LeaseDefault || e.LeaseDefault > e.LeaseMax) {
+	most := e.LeaseMax
+	ofOneClient := strings.Contains(path, "reservations[")
+	if s.Lease.Max == nil && outer.hasMax && !outer.singleLease && !ofOneClient {
+		most = outer.LeaseMax // For many clients, even a default of more than a day must respect an outer max.
+	}
+	if s.Lease != (LeaseTimes{}) && (e.LeaseMin > e.LeaseDefault || e.LeaseDefault > most) {
 		v.problem(path+".lease", "min %s, default %s and max %s are not in ascending order: set the values that "+
 			"do not fit; values that are not set here are inherited from the level above",
-			FormatSeconds(e.LeaseMin), FormatSeconds(e.LeaseDefault), FormatSeconds(e.LeaseMax))
+			FormatSeconds(e.LeaseMin), FormatSeconds(e.LeaseDefault), FormatSeconds(most))
 	}
 	v.timers(path, s, e)
 	v.timerSpread(path, s, e)
@@ -192,7 +201,7 @@ func (v *validator) lifetimes(path string, s *Settings, e *Effective) {
 // leaseOfClasses checks the lease times of classes in combination with the subnets and pools that they
 // override (V4-064). They can conflict there even if they fit the global lease times.
 func (v *validator) leaseOfClasses() {
-	outer := defaultSettings().leaseBounds().under(&v.config.Lease)
+	outer := v.globalLeaseBounds()
 	known := map[leaseBounds]bool{outer: true}
 	v.eachLeaseBounds(func(_ *Subnet, where string, b leaseBounds) {
 		if known[b] {
@@ -201,18 +210,23 @@ func (v *validator) leaseOfClasses() {
 		known[b] = true
 		for i := range v.config.Classes {
 			l := &v.config.Classes[i].Lease
-			if in := b.under(l); *l != (LeaseTimes{}) && (in.least > in.usual || in.usual > in.most) {
+			if in := b.under(l); *l != (LeaseTimes{}) && (in.least > in.usual || in.usual > in.longest()) {
 				v.problem("classes["+strconv.Itoa(i)+"].lease", "in %s the lease times would be min %s, default %s "+
 					"and max %s, which are not in ascending order: also set the values that do not fit in this class", where,
-					FormatSeconds(in.least), FormatSeconds(in.usual), FormatSeconds(in.most))
+					FormatSeconds(in.least), FormatSeconds(in.usual), FormatSeconds(in.longest()))
 			}
 		}
 	})
 }
 
+// globalLeaseBounds returns the lease times at the top of the configuration.
+func (v *validator) globalLeaseBounds() leaseBounds {
+	return cmp.Or(v.defaults, defaultSettings()).leaseBounds().under(&v.config.Lease)
+}
+
 // eachLeaseBounds calls check with the lease times of each subnet and each pool, for clients of no class.
 func (v *validator) eachLeaseBounds(check func(s *Subnet, where string, b leaseBounds)) {
-	outer := defaultSettings().leaseBounds().under(&v.config.Lease)
+	outer := v.globalLeaseBounds()
 	for i := range v.config.Subnets {
 		s, b := &v.config.Subnets[i], outer
 		if n, ok := v.networkOf[s.Prefix]; ok {

@@ -18,7 +18,7 @@ func TestValidate_Problems(t *testing.T) {
 		{"none", func(*Config) {}, nil},
 		{"empty", func(c *Config) { *c = Config{} }, nil},
 		{"V4-072 bounds of the lease", func(c *Config) { c.Lease.Min = ptr(lease.Seconds(7201)) }, []string{
-			"lease: min 7201s, default 1h and max 24h are not",
+			"lease: min 7201s, default 1h and max 1h are not",
 			"shared-networks[0].lease: min 7201s, default 1h and max 2h are not",
 		}},
 		{"lease of nothing", func(c *Config) { c.Lease.Min = ptr(lease.Seconds(0)) }, []string{"lease.min: 0s is no"}},

@@ -28,6 +28,13 @@ const (
 	Delete                 // remove the reservation
 )
 
+// sameStored reports whether a and b have the same stored form.
+func sameStored(a, b *config.Config) bool {
+	x, errA := a.Marshal()
+	y, errB := b.Marshal()
+	return errA == nil && errB == nil && bytes.Equal(x, y)
+}
+
 // Rewrite changes text, which decodes to old, so that it decodes to updated, the result of this edit. The
 // rest of the text is preserved, including comments, order, quotes and indentation. A comment directly above
 // a reservation is removed with the reservation.
@@ -41,9 +48,12 @@ func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) 
 			return false
 		}
 		c.CopyPins(old)
-		got, err := c.Marshal()
-		wanted, errWanted := want.Marshal()
-		return err == nil && errWanted == nil && bytes.Equal(got, wanted)
+		if sameStored(c, want) {
+			return true
+		}
+		c.FillMaximums() // A configuration from a lower feature level has maximums that its text lacks.
+		filled, err := want.WithMaximums()
+		return err == nil && sameStored(c, filled)
 	}
 	at, list, w := e.path(), e.listIn(updated), &writer{definitions: updated.Definitions()}
 	for i, try := range []func(*editor) bool{

@@ -18,14 +18,15 @@
 # (RFC 2131 §4.3.1)
 #
 # A client that requests a lease time gets that time, limited by `min` and `max`. `min` <= `default` <= `max` must
-# hold at every level. If one of the three is not set at a level or above, it adapts to the others: with
-# `{default: 8d}`, `max` is 8d, too.
+# hold at every level. If `default` or `min` is not set at a level or above, it adapts to the others: with
+# `{max: 30m}`, `default` is 30m, too.
 #
 # default: The lease time for clients that do not request one. Allowed: at least 1s. Default: 1h. (RFC 2131 §4.3.1)
 # min: The shortest lease time that a client can get by requesting one. Allowed: at least 1s. Default: 5m.
 #   (RFC 2131 §4.3.1)
-# max: The longest lease time that a client can get by requesting one. DHCP clients get an infinite lease only if
-#   this key is `infinite`. Allowed: at least 1s. Default: 24h. (RFC 2131 §4.3.1)
+# max: The longest lease time that a client can get by requesting one. If no level sets this key, a client gets at
+#   most its own default lease time; below feature level 11, it can get 24h if that is longer. Allowed: at least 1s.
+#   (RFC 2131 §4.3.1)
 # preferred: IPv6 only. The preferred lifetime, as a percentage of the lease time. New connections use the address
 #   only during this time. Allowed: above 0%, at most 100%. Default: 62.5%. (RFC 9915 §21.6)
 # pressure.above: The pool usage at which `lease.pressure.max` starts to apply. Allowed: above 0%, at most 100%.
@@ -36,7 +37,7 @@
 lease:
   default: 1h
   min: 5m
-  max: 24h
+  max: 1h                               # an example
   pressure: {above: 80%, max: 10m}      # max: an example
 
 # The time after which a client renews its lease (option 58): a percentage of the lease time, or a duration such as

@@ -125,12 +125,12 @@ func (c *Copy) dropWaiting(change uint64) {
 // keepReservations adds a copy of the present reservations to c.earlier. It compiles the configuration again,
 // because the compiled one in the state reads the state's records, which later entries change.
 func (c *Copy) keepReservations() {
-	own, problems := config.Compile(c.View().Config().Config)
+	own, problems := config.CompileAt(c.View().Config().Config, c.View().Level())
 	if len(problems) > 0 {
 		clear(c.pinned)
 		return
 	}
-	c.earlier = append(c.earlier, own.AsOf(c.View().Level()).Beside(c.View().Reservations().Copy()))
+	c.earlier = append(c.earlier, own.Beside(c.View().Reservations().Copy()))
 }
 
 // alwaysMatches reports whether address a is the client's in each of c.earlier. Another reservation may have

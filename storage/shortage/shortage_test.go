@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -24,6 +25,11 @@ func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 67, 0, 10 +
 // site returns a cluster whose only pool has four addresses. The lease time is one hour.
 func site(t *testing.T, change func(*config.Config)) *storagetest.NoQuorum {
 	t.Helper()
+	return siteAt(t, storage.Level, change)
+}
+
+func siteAt(t *testing.T, level uint32, change func(*config.Config)) *storagetest.NoQuorum {
+	t.Helper()
 	c := &config.Config{
 		Subnets: []config.Subnet{{
 			Prefix: netip.MustParsePrefix(prefix),
@@ -36,7 +42,9 @@ func site(t *testing.T, change func(*config.Config)) *storagetest.NoQuorum {
 		change(c)
 	}
 	a := storagetest.New()
-	if err := a.Found("test", storagetest.Member("n1", "10.67.0.2")); err != nil {
+	first := storagetest.Member("n1", "10.67.0.2")
+	first.Level = level
+	if err := a.Found("test", first); err != nil {
 		t.Fatal(err)
 	}
 	must(t, a, storage.SetConfig{Config: c})
@@ -227,7 +235,7 @@ func TestOf_OverlongLeases(t *testing.T) {
 		"time of a class": {class: config.LeaseTimes{Default: new(3 * hour)}, asked: 3 * hour, want: "-max"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := site(t, func(c *config.Config) {
+			a := siteAt(t, feature.DefaultAsMax-1, func(c *config.Config) {
 				c.Lease, c.Subnets[0].Lease = test.top, test.subnet
 				c.Classes = []config.Class{{Name: "lab", Test: "true", Settings: config.Settings{Lease: test.class}}}
 			})

@@ -140,11 +140,22 @@ type State struct {
 	marksSince lease.Instant
 }
 
+// Level returns the feature level of the cluster.
+func (p *State) Level() uint32 { return p.level }
+
 // pinDefaults gives a new configuration the defaults of this release, if the cluster's feature level has
 // other defaults. The gate would accept the configuration without them, and clients would get other routes.
 func (p *State) pinDefaults(next *config.Config) {
 	if p.level < feature.Defaults {
 		next.PinDefaults()
+	}
+	p.fillMaximums(next)
+}
+
+// fillMaximums gives a decoded text the lease.max that it needs at the cluster's feature level.
+func (p *State) fillMaximums(c *config.Config) {
+	if p.level < feature.DefaultAsMax {
+		c.FillMaximums()
 	}
 }
 
@@ -307,6 +318,7 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 	revision, unchanged, err := Set(ctx, s.Backend, req.ExpectedRevision, req.GetComment(),
 		req.GetValidateOnly(),
 		func(now *State) (Next, error) {
+			now.fillMaximums(next.Config)
 			next, kept := withKept(now, next)
 			if req.GetOverwrite() || !req.GetProtect() && next.origin == nil {
 				return next, nil
@@ -398,6 +410,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 		return nil, err
 	}
 	parsed := next
+	now.fillMaximums(next.Config)
 	next, kept := withKept(&now, parsed)
 	now.pinDefaults(next.Config)
 	changes := config.Diff(now.Config, next.Config, nil)
@@ -432,7 +445,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	resp.BaseRevision = from.revision
 	resp.Overwritten = overwrittenByApply(&now, from, next.Config, changes.Changes, kept)
 	resp.Overwritten = append(resp.Overwritten, p.overwritten(&next)...)
-	if now.level >= feature.Defaults { // Otherwise pinDefaults has changed it.
+	if now.level >= feature.DefaultAsMax { // Otherwise pinDefaults may have changed it.
 		s.remember(req.GetSource(), parsed)
 	}
 	return resp, now.room.shortage

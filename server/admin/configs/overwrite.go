@@ -108,6 +108,7 @@ func (p *State) remembered(revision uint64) base {
 			continue
 		}
 		if c, _ := configfile.Decode("", []byte(sourceOf(&h))); c != nil {
+			p.fillMaximums(c)
 			return base{revision: revision, config: c}
 		}
 	}

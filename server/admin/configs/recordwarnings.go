@@ -40,8 +40,11 @@ func (s *Service) plan(now *State, next *Next) *planned {
 	for _, r := range p.ended {
 		p.records.Delete(r.Number)
 	}
-	p.next, _ = config.Compile(next.Config)
-	p.next.AsOf(p.level).Beside(p.records)
+	p.next, _ = config.CompileAt(next.Config, p.level)
+	if p.next == nil { // Only the cluster's feature level rules out its lease times, so Apply will refuse it.
+		p.next, _ = config.Compile(next.Config)
+	}
+	p.next.Beside(p.records)
 	p.clashes = crosscheck.NewClashes(p.old, p.next, p.records)
 	p.findLosses()
 	return p

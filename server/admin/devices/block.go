@@ -155,7 +155,7 @@ func checkDraft(old *config.Config, source string, edited bool, b *block, test s
 		written = c.Classes[i].Test
 	}
 	class := &config.Step{Kind: config.StepClass, Name: b.class}
-	elsewhere := func(change config.Change) bool { return !change.At.Within(class) }
+	elsewhere := func(change config.Change) bool { return !change.At.Within(class) && !change.MayBeFilled() }
 	c.CopyPins(old)
 	if written != test || slices.ContainsFunc(config.Diff(old, c, nil).Changes, elsewhere) {
 		return byHand

@@ -200,11 +200,10 @@ func revivedRecords(current *config.Compiled, records *reservation.Book, level u
 	if len(disabled) == 0 { // Compiling a large configuration takes seconds.
 		return nil
 	}
-	next, faults := config.Compile(current.Config)
+	next, faults := config.CompileAt(current.Config, level)
 	if len(faults) > 0 { // The state then keeps the configuration as it is.
 		return nil
 	}
-	next.AsOf(level)
 	var revived api.RecordList
 	for _, r := range disabled {
 		if len(next.SubnetsFor(&r)) > 0 {

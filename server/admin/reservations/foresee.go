@@ -95,11 +95,11 @@ func (s *Service) effectsOf(c transition) (e api.Effects) {
 		level = v.Level()
 	})
 	if c.file != nil && len(concerned) > 0 {
-		compiled, problems := config.Compile(c.file)
+		compiled, problems := config.CompileAt(c.file, level)
 		if len(problems) > 0 {
 			return e // The edit will be refused.
 		}
-		next = compiled.AsOf(level).Beside(records)
+		next = compiled.Beside(records)
 		if c.was != nil {
 			concerned = append(concerned, c.was.Address)
 		}

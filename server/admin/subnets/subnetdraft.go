@@ -309,6 +309,9 @@ func (d *subnetDraft) checked(ctx context.Context) (*adminv1.DraftSubnetResponse
 		return nil, d.errFields(problems)
 	}
 	for _, change := range config.Diff(d.now.Config, c, nil).Changes {
+		if change.MayBeFilled() {
+			continue
+		}
 		if d.part.Subnet == configfile.Whole && !strings.HasPrefix(change.Path, "option") {
 			return nil, errByHand("the global options")
 		} else if d.part.Subnet != configfile.Whole && !change.At.Within(subnet) {
@@ -404,7 +407,7 @@ func (s *Service) ListOptions(ctx context.Context, req *adminv1.ListOptionsReque
 		}
 	}
 	conf := cmp.Or(d.now.Config, new(config.Config))
-	above, levels := conf.Above(d.prefix)
+	above, levels := conf.Above(d.prefix, d.now.Level())
 	resp := &adminv1.ListOptionsResponse{Inherited: settingsWithSources(conf, d.prefix, above, levels)}
 	for _, code := range slices.Sorted(maps.Keys(byCode)) {
 		resp.Options = append(resp.Options, byCode[code])

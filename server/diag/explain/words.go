@@ -359,10 +359,13 @@ func (x *Explanation) times() []Line {
 	if b, _ := x.Query.Options.Get(codeLease); len(b) == 4 {
 		asked = "the client asks for " + config.FormatSeconds(lease.Seconds(binary.BigEndian.Uint32(b)))
 	}
+	longest := bound(e.LeaseMax, func(l *config.LeaseTimes) *lease.Seconds { return l.Max })
+	if !e.HasLeaseMax() {
+		longest = config.FormatSeconds(e.LeaseMax) + " (the default lease time, because lease.max is not set)"
+	}
 	text := fmt.Sprintf("%s: %s; default %s (%s), from %s to %s", config.FormatSeconds(told), asked,
 		config.FormatSeconds(e.LeaseDefault), usual,
-		bound(e.LeaseMin, func(l *config.LeaseTimes) *lease.Seconds { return l.Min }),
-		bound(e.LeaseMax, func(l *config.LeaseTimes) *lease.Seconds { return l.Max }))
+		bound(e.LeaseMin, func(l *config.LeaseTimes) *lease.Seconds { return l.Min }), longest)
 	if b, _ := x.Query.Options.Get(codeLease); len(b) != 4 && told != e.LeaseDefault {
 		text += "; this is the remaining time of the lease or its booking"
 	}
