@@ -64,8 +64,8 @@ type SlowPool struct {
 	Until lease.Instant
 }
 
-// awaitBOOTP records the pools from which BOOTP clients may have got addresses. endIn returns the end of their
-// last lease in the pool with that index. The recovery of the other pools does not wait for these clients.
+// awaitBOOTP records the pools from which BOOTP clients may have got addresses. endIn returns the end of
+// their last lease in the pool with that index. The other pools do not wait for these clients.
 func (s *State) awaitBOOTP(pools []lease.Range, endIn func(int) lease.Instant) {
 	s.recovery.slowPools = slices.Clone(s.recovery.slowPools) // A frozen state may share the list.
 	for n, pool := range pools {

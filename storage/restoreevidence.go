@@ -202,7 +202,7 @@ func (s *State) allowForLeases(future *State) {
 }
 
 // keepBOOTP stores later, which the old cluster has booked after the restored moment, in place of the lease
-// earlier, if later is a longer BOOTP lease. Its device never renews, and no recovery waits for a reserved one.
+// earlier, if later is a longer BOOTP lease. Its device never renews, and no wait covers a reserved one.
 func (s *State) keepBOOTP(earlier, later lease.Lease) {
 	if s.before(feature.LaterBOOTP) || !later.BOOTP || later.Status != lease.Bound ||
 		later.Reusable <= earlier.Reusable {

@@ -50,6 +50,7 @@
 //	dates.go                what follows wall time: the calendar, join tokens, serial numbers
 //	view.go                 read-only access to the state; traces of address searches
 //	uncommitted.go          bookings in the last entries of a surviving node's log
+//	replaced.go             the configurations of the last minute before a take-over
 //	snapshot.go encode.go   serialization of the state
 //	fork.go                 a private state that shares its data with a frozen one
 //	digest.go               comparison of states between nodes; consistency checks

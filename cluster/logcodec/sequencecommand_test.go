@@ -87,16 +87,7 @@ func (p *player) setConfig(words []string) (storage.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Up to level 10, the node that proposes a configuration fills in lease.max. This file also runs in the
-	// releases that did so while decoding, and that lack the method.
-	filler, fills := any(decoded).(interface {
-		WithMaximums() (*config.Config, error)
-	})
-	if fills && p.view().Level() <= 10 {
-		if decoded, err = filler.WithMaximums(); err != nil {
-			return nil, err
-		}
-	}
+	decoded = withFilledMaximums(decoded, p.view().Level())
 	c := storage.SetConfig{Expected: p.view().Revision(), Config: decoded, Source: words[0], Wall: p.wall()}
 	return p.withFields(c, words[1:])
 }

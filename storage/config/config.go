@@ -38,6 +38,7 @@
 //	diff.go flatten.go step.go      descriptions of changes
 //	level.go                        the feature level that a configuration needs
 //	former.go                       the order of classes and the defaults of lower feature levels
+//	formermax.go                    an unset lease.max at lower feature levels
 //	names.go zone.go reverse.go     DNS names of clients; zones on DNS servers; reverse names
 //	receiver.go                     event receivers
 //

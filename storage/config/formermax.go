@@ -60,7 +60,7 @@ func (c *Config) DropFilledMaximums(source string) (changed bool) {
 	return changed
 }
 
-// maximumsIn returns the values of all keys max in a YAML text. known is false if the text is missing, or if a
+// maximumsIn returns the values of all keys max in a YAML text. known is false if the text is missing, or a
 // value is no plain duration. Apply cannot use the YAML library, whose results may change between releases.
 func maximumsIn(source string) (values []lease.Seconds, known bool) {
 	for line := range strings.Lines(source) {
@@ -104,9 +104,13 @@ func (c *Config) WithMaximums() (*Config, error) {
 // CeilingsAt returns the Ceilings of c in a cluster at that feature level, which may be lower than the level
 // that c was compiled for.
 func (c *Compiled) CeilingsAt(level uint32) *CeilingTable {
-	if level >= feature.DefaultAsMax || c.Global.formerMax {
-		return c.Ceilings
+	if level < feature.DefaultAsMax && !c.Global.formerMax {
+		return c.formerCeilings()
 	}
+	return c.Ceilings
+}
+
+func (c *Compiled) formerCeilings() *CeilingTable {
 	filled, err := c.Config.WithMaximums()
 	if err != nil { // It cannot happen, because c was compiled from its stored form.
 		filled = c.Config
