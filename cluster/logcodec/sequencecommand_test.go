@@ -14,7 +14,6 @@ import (
 
 	"port67/storage"
 	"port67/storage/access"
-	"port67/storage/config"
 	"port67/storage/lease"
 )
 
