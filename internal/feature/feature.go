@@ -188,10 +188,6 @@ const (
 	RoutedNames = 11
 	// EdgesLast chooses a free IPv4 address that ends in .0 or .255 only if the link has no other.
 	EdgesLast = 11
-)
-
-// Level 11.
-const (
 	// DefaultAsMax gives a client at most its default lease time if no level sets lease.max.
 	DefaultAsMax = 11
 	// ReplacedConfigs lets a take-over wait for the leases of the configurations of its last minute.
