@@ -62,8 +62,14 @@ func (s *Server) ProbeStats() ProbeStats {
 // address too (RFC 2131 §4.4.1).
 func (s *Server) probe4(ctx context.Context, b *buffers4) outcome.Outcome {
 	d := &b.decision
-	for tries := 0; d.Probe.Addr.IsValid(); tries++ {
-		found, refusal := s.probeInPath(ctx, b, tries)
+	var pings, probes int
+	for d.Probe.Addr.IsValid() {
+		tries := &probes
+		if d.Probe.Brief {
+			tries = &pings
+		}
+		found, refusal := s.probeInPath(ctx, b, *tries)
+		*tries++
 		switch {
 		case found == dhcp4.Silent:
 			return 0
@@ -79,7 +85,7 @@ func (s *Server) probe4(ctx context.Context, b *buffers4) outcome.Outcome {
 	return 0
 }
 
-// probeInPath probes the address of the decision, after that number of earlier probes for the message. Other
+// probeInPath probes the address of the decision, after that number of such probes for the message. Other
 // exchanges run meanwhile. The client's own answer counts as silence. If the address stays unprobed and must
 // not be given, probeInPath also returns an outcome.
 func (s *Server) probeInPath(ctx context.Context, b *buffers4, tries int) (dhcp4.Finding, outcome.Outcome) {

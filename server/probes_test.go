@@ -9,6 +9,7 @@ import (
 
 	"port67/server/dhcp/outcome"
 	"port67/storage"
+	"port67/storage/configfile"
 	"port67/storage/lease"
 )
 
@@ -120,5 +121,42 @@ func TestProbe_ProxyARPAfterARecovery(t *testing.T) {
 	}
 	if n := s.outOfService(); n != 1 {
 		t.Errorf("%d addresses are out of service, want only %v", n, used)
+	}
+}
+
+// A device that must leave its address is not moved to an address that answers, with or without the key
+// probe, and whichever node's share the next address is in.
+func TestProbe_AddressThatIsHeldForAMove(t *testing.T) {
+	const pool = "subnets: [{prefix: 10.67.0.0/24, allocation: lowest, pools: [10.67.0.120-10.67.0.%d]}]\n"
+	for _, probe := range []string{"", "probe: {icmp: on}\n"} {
+		for _, owner := range []string{"n1", "n2"} {
+			s := newScene(t, "move", fmt.Appendf(nil, probe+pool, 129))
+			s.buckets([]string{owner})
+			s.hear(strings.Fields("REQUEST xid=1 mac=026700000001 ip=10.67.0.129 sid=10.67.0.2"))
+			shrunk, _ := configfile.Decode("move", fmt.Appendf(nil, probe+pool, 125))
+			if err := s.Must(storage.SetConfig{Expected: 1, Config: shrunk}); err != nil {
+				t.Fatal(err)
+			}
+			s.squatters[netip.MustParseAddr("10.67.0.120")] = "router"
+			s.hear(strings.Fields("REQUEST xid=2 mac=026700000001 ip=10.67.0.129"))
+			if s.ended != outcome.Denied {
+				t.Fatalf("%q: the boot ends in %v, want a NAK", probe, s.ended)
+			}
+			if got := s.boot(1).String(); got != "10.67.0.121" {
+				t.Errorf("%q, share of %s: the device gets %s, want 10.67.0.121", probe, owner, got)
+			}
+		}
+	}
+}
+
+// Brief pings in one pool do not use up the probes of the next pool.
+func TestProbe_AfterBriefPings(t *testing.T) {
+	s := newScene(t, "mixed", []byte("subnets: [{prefix: 10.67.0.0/24, pools: [10.67.0.120-10.67.0.122, "+
+		"{range: 10.67.0.130-10.67.0.130, probe: {icmp: on}}]}]\n"))
+	for _, a := range []string{"10.67.0.120", "10.67.0.121", "10.67.0.122"} {
+		s.squatters[netip.MustParseAddr(a)] = "router"
+	}
+	if got := s.boot(1).String(); got != "10.67.0.130" {
+		t.Errorf("the client gets %s, want 10.67.0.130", got)
 	}
 }

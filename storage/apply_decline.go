@@ -165,6 +165,16 @@ func (c *linkClient) hasDeclined(sub *config.CompiledSubnet, a netip.Addr) bool 
 	return ok && l.Status == lease.Declined && c.holds(sub, &l)
 }
 
+// hasJustDeclined reports whether the client has declined a within the time of a full quarantine.
+func (c *linkClient) hasJustDeclined(sub *config.CompiledSubnet, a netip.Addr) bool {
+	span := c.s.config.Decline.Quarantine
+	l, _ := c.s.leases.Get(a)
+	if c.onOtherCard(&l) && c.cardHasDeclined(a, span) {
+		return true
+	}
+	return c.hasDeclined(sub, a) && l.Last.Add(span) > c.s.clock
+}
+
 // outOfService returns the number of addresses that the client declined and other clients cannot get yet.
 func (c *linkClient) outOfService(held []lease.Lease) (n uint64) {
 	if c.s.before(feature.Declines) {

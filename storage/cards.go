@@ -25,13 +25,14 @@ func (c *linkClient) onOtherCard(l *lease.Lease) bool {
 // leavesToOtherCard reports whether l is not the client's, whatever their identifiers, because the card of l
 // is known to run: it has answered a ping, or the client has recently declined its address.
 func (c *linkClient) leavesToOtherCard(l *lease.Lease) bool {
-	return c.onOtherCard(l) && (c.clone || c.cardHasDeclined(l.Addr))
+	return c.onOtherCard(l) && (c.clone || c.cardHasDeclined(l.Addr, doubtFor))
 }
 
-// cardHasDeclined reports whether the client's card has declined a within doubtFor.
-func (c *linkClient) cardHasDeclined(a netip.Addr) bool {
+// cardHasDeclined reports whether the client's card has declined a within the last span, in favour of another
+// card.
+func (c *linkClient) cardHasDeclined(a netip.Addr, span lease.Seconds) bool {
 	for _, d := range slices.Backward(c.s.declines) {
-		if d.at.Add(doubtFor) <= c.s.clock {
+		if d.at.Add(span) <= c.s.clock {
 			break
 		}
 		if d.addr == a && d.key == c.hardware {
@@ -91,6 +92,11 @@ func (s *State) yield(l lease.Lease, running lease.Machine, c *Decline) Result {
 	l.Earlier = l.Earlier.WithoutCards(running.CHAddr, c.CHAddr)
 	if l.Earlier == "" {
 		l.SharedUntil = 0
+	}
+	if l.CHAddr != running.CHAddr && !l.Reserved { // These fields describe the declining card.
+		l.Hostname = ""
+		l.RelayInfo = ""
+		l.Counted = ""
 	}
 	l.Client = running.Client
 	l.CHAddr = running.CHAddr

@@ -16,7 +16,9 @@ func withCard(c Client, n byte) Client {
 	return c
 }
 
-func clonedCard(n byte) Client { return withCard(Client{Key: lease.ClientIDKey([]byte("\xfftwin"))}, n) }
+func clonedCard(n byte) Client {
+	return withCard(Client{Key: lease.ClientIDKey([]byte("\xfftwin"))}, n)
+}
 
 func declineOf(c Client, a netip.Addr) Decline {
 	return Decline{Addr: a, Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}
@@ -61,11 +63,24 @@ func TestDecline_RunningCardKeepsItsAddress(t *testing.T) {
 			}
 			w.must(Bind{Client: c.second, Link: c.link, Addr: b, Mode: Rebinding})
 			w.after(doubtFor, Tick{})
+			w.must(Bind{Client: c.second, Link: c.link, Addr: b, Mode: Rebinding})
 			if got := boot(c.running); got != a {
 				t.Errorf("the first card restarts and gets %v, want %v", got, a)
 			}
 		})
 	}
+}
+
+// The lease that a card has declined does not count against the limit of that card's line.
+func TestDecline_FreesTheLimitOfTheDecliningCard(t *testing.T) {
+	w := newWorld(t, office(func(c *config.Config) { c.Limits.BindingsPerRemoteID = 1 }))
+	first, second := clonedCard(1), clonedCard(2)
+	first.RelayInfo = "\x02\x01a"
+	second.RelayInfo = "\x02\x01b"
+	a := w.must(Bind{Client: first, Link: link, Mode: Rapid}).Lease.Addr
+	w.must(Bind{Client: second, Link: link, Addr: a, Mode: Selecting})
+	w.must(declineOf(second, a))
+	w.must(Bind{Client: second, Link: link, Mode: Rapid})
 }
 
 // The address goes out of service if no other card has had the booking, or if an operator says so.

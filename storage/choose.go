@@ -178,7 +178,8 @@ func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bo
 	var candidates []lease.Lease
 	for _, l := range held {
 		sub, _ := c.subnet(l.Addr)
-		if !c.s.before(feature.Declines) && l.Status == lease.Declined { // Like hasDeclined, for its own lease.
+		declined := !c.s.before(feature.Declines) && l.Status == lease.Declined // Like hasDeclined.
+		if declined || c.offerInUse && l.Status == lease.Offered {
 			c.passed(RungOwn, sub, l.Addr)
 			continue
 		}

@@ -50,6 +50,9 @@ type Client struct {
 	// Clone is set if another card that has the client's Key has answered a ping. The leases of other cards are
 	// then not the client's (level 11).
 	Clone bool
+	// OfferInUse is set if a device has answered a probe of the address that the log has offered to the client,
+	// or holds for its move. The client is then not bound to that address (level 11).
+	OfferInUse bool
 }
 
 // NoLink in a Bind stands for a link that is not in the configuration. No link can have this name.

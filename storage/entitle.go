@@ -84,11 +84,8 @@ func (c *linkClient) reservedAddress(except netip.Addr) (netip.Addr, bool) {
 			return netip.Addr{}, false
 		}
 	}
-	if except.IsValid() && c.hasDeclined(sub, a) {
-		l, _ := c.s.leases.Get(a) // A client is not moved to an address that it has just declined.
-		if l.Last.Add(c.s.config.Decline.Quarantine) > c.s.clock {
-			return a, false
-		}
+	if except.IsValid() && c.hasJustDeclined(sub, a) { // A client is not moved to such an address.
+		return a, false
 	}
 	return a, sub.Link == c.link && sub.Open(c.classes) && !c.s.isNodes(a) && c.free(sub, a, bits)
 }

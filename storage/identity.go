@@ -30,6 +30,7 @@ type linkClient struct {
 	varies             bool         // it sends its identifier in only some messages
 	succeeds           bool         // see Client.Succeeds
 	clone              bool         // see Client.Clone
+	offerInUse         bool         // see Client.OfferInUse
 	bootp              bool         // a BOOTP client
 	usualID            lease.Key    // for BOOTP: its Key in DHCP, if it sends the usual identifier
 	shown              config.ClientIdentity
@@ -93,7 +94,7 @@ func (s *State) clientAt(c *Client, link *config.Link, relayInfo string, classes
 	out := linkClient{
 		s: s, link: link, key: c.Key, htype: c.HType, chaddr: c.CHAddr, relayed: c.RelayInfo, relayInfo: relayInfo,
 		varies: c.Varies, ia: c.Key.IsIA(), router: c.Key.IsForPrefixes(), succeeds: c.Succeeds,
-		clone: c.Clone,
+		clone: c.Clone, offerInUse: c.OfferInUse,
 	}
 	if c.CHAddr != "" {
 		out.hardware = lease.HardwareKey(c.HType, []byte(c.CHAddr))

@@ -103,6 +103,7 @@ var commandLevels = []levelRow{
 	when(feature.NameClaims, "a claim to a name", func(c Extend) bool { return c.Booted != 0 }),
 
 	whenClient(feature.Cards, "a clone", func(c Client) bool { return c.Clone }),
+	whenClient(feature.HeldMoves, "an offer that is in use", func(c Client) bool { return c.OfferInUse }),
 	when(feature.Cards, "a quarantine for all cards", func(c Decline) bool { return c.ByOperator }),
 }
 

@@ -330,7 +330,7 @@ func (d *decoder) client(m *raftlogv1.Client) storage.Client {
 		Key: lease.Key(m.Key), HType: d.octet("htype", m.Htype), CHAddr: string(m.Chaddr),
 		Hostname: string(m.Hostname), Classes: words(m.Classes), RelayInfo: string(m.RelayInfo),
 		Firmware: m.Firmware, XID: m.Xid, Varies: m.Varies, Unnamed: m.Unnamed, Succeeds: m.Succeeds,
-		Clone: m.Clone,
+		Clone: m.Clone, OfferInUse: m.OfferInUse,
 	}
 }
 

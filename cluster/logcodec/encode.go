@@ -329,6 +329,7 @@ func client(c storage.Client) *raftlogv1.Client {
 		Key: []byte(c.Key), Htype: uint32(c.HType), Chaddr: []byte(c.CHAddr), Hostname: []byte(c.Hostname),
 		Classes: list(c.Classes), RelayInfo: []byte(c.RelayInfo), Firmware: c.Firmware,
 		Xid: c.XID, Varies: c.Varies, Unnamed: c.Unnamed, Succeeds: c.Succeeds, Clone: c.Clone,
+		OfferInUse: c.OfferInUse,
 	}
 }
 

@@ -141,7 +141,7 @@ func (c *chooser) inAnyShare(client *storage.Client, wish netip.Addr, taken *lea
 		return mine
 	}
 	other := c.suitable(client, wish, nil, taken)
-	if mine.ours && other.answers > 0 {
+	if mine.ours && (other.answers > 0 || other.refusal != storage.Granted) {
 		return mine
 	}
 	other.ours = other.refusal == storage.Granted && !c.probes() && c.plenty(other.addr)
@@ -150,6 +150,7 @@ func (c *chooser) inAnyShare(client *storage.Client, wish netip.Addr, taken *lea
 
 // suitable returns the address for the client in the buckets own, or in all buckets if own is nil. It skips
 // the addresses that are in use. It skips an address that has answered a brief ping only if another is left.
+// If it skips an address that the log holds for the client, it sets client.OfferInUse.
 func (c *chooser) suitable(client *storage.Client, wish netip.Addr, own *lease.BucketSet, taken *lease.Space,
 ) choice {
 	var answering choice // the first address that has answered a brief ping
@@ -161,8 +162,13 @@ func (c *chooser) suitable(client *storage.Client, wish netip.Addr, own *lease.B
 			break
 		}
 		probe, found := c.examine(client, a)
+		firm := taken.Has(a) // Only a reserved or booked address is suitable although it is taken.
+		if (found == Pinged || found == InUse) && !client.OfferInUse && c.mayLeaveOffer(a) {
+			client.OfferInUse = true
+			firm = false
+		}
 		switch {
-		case found == Silent, found == InUse && taken.Has(a): // An address in taken is reserved or booked.
+		case found == Silent, found == InUse && firm:
 			return choice{addr: a}
 		case found == Unprobed && probe.Brief:
 			return choice{addr: a, probe: probe}
@@ -184,6 +190,12 @@ func (c *chooser) suitable(client *storage.Client, wish netip.Addr, own *lease.B
 		return answering
 	}
 	return choice{refusal: refusal}
+}
+
+// mayLeaveOffer reports whether the log has only offered a, and can offer another address instead.
+func (c *chooser) mayLeaveOffer(a netip.Addr) bool {
+	l, _ := c.view.Lease(a)
+	return l.Status == lease.Offered && c.view.Level() >= feature.HeldMoves
 }
 
 // examine returns the probe that a needs before the client gets it, and what is known for that kind of probe.
@@ -220,7 +232,7 @@ func (c *chooser) claims(client *storage.Client, a netip.Addr) bool {
 		return true
 	}
 	l, ok := c.view.Lease(a)
-	if !ok {
+	if !ok || l.Status == lease.Offered {
 		return false
 	}
 	firm, _ := c.firm(a)
@@ -312,7 +324,7 @@ func (c *chooser) itself(a netip.Addr, client *storage.Client, hardware string) 
 		return hardware == client.CHAddr
 	}
 	l, ok := c.view.Lease(a)
-	return ok && l.Client == client.Key && c.view.Doubt() == 0
+	return ok && l.Client == client.Key && l.Status != lease.Offered && c.view.Doubt() == 0
 }
 
 // Conflicts reports whether a device other than the last holder of a answers for it. A last holder that uses

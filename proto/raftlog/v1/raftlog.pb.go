@@ -917,6 +917,7 @@ type Client struct {
 	Unnamed       bool                   `protobuf:"varint,10,opt,name=unnamed,proto3" json:"unnamed,omitempty"`
 	Succeeds      bool                   `protobuf:"varint,11,opt,name=succeeds,proto3" json:"succeeds,omitempty"`
 	Clone         bool                   `protobuf:"varint,12,opt,name=clone,proto3" json:"clone,omitempty"`
+	OfferInUse    bool                   `protobuf:"varint,13,opt,name=offer_in_use,json=offerInUse,proto3" json:"offer_in_use,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1031,6 +1032,13 @@ func (x *Client) GetSucceeds() bool {
 func (x *Client) GetClone() bool {
 	if x != nil {
 		return x.Clone
+	}
+	return false
+}
+
+func (x *Client) GetOfferInUse() bool {
+	if x != nil {
+		return x.OfferInUse
 	}
 	return false
 }
@@ -5153,7 +5161,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"noteSource\x12D\n" +
 	"\fpause_source\x18\xb5\x01 \x01(\v2\x1e.port67.raftlog.v1.PauseSourceH\x00R\vpauseSource\x12H\n" +
 	"\x0eput_source_key\x18\xb6\x01 \x01(\v2\x1f.port67.raftlog.v1.PutSourceKeyH\x00R\fputSourceKeyB\x06\n" +
-	"\x04kind\"\xaf\x02\n" +
+	"\x04kind\"\xd1\x02\n" +
 	"\x06Client\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05htype\x18\x02 \x01(\rR\x05htype\x12\x16\n" +
@@ -5168,7 +5176,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\aunnamed\x18\n" +
 	" \x01(\bR\aunnamed\x12\x1a\n" +
 	"\bsucceeds\x18\v \x01(\bR\bsucceeds\x12\x14\n" +
-	"\x05clone\x18\f \x01(\bR\x05clone\"x\n" +
+	"\x05clone\x18\f \x01(\bR\x05clone\x12 \n" +
+	"\foffer_in_use\x18\r \x01(\bR\n" +
+	"offerInUse\"x\n" +
 	"\x05Offer\x121\n" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
