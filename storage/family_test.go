@@ -41,6 +41,9 @@ func (f *family) config() *config.Config {
 			r.ClientID, r.Hardware = [][]byte{system(r.Hardware[0][5] % familySize).Key.Identifier()}, nil
 		}
 	}
+	if c.Lease.Max == nil { // Long leases are still running when their machine boots another system.
+		c.Lease.Max = new(lease.Seconds(86400))
+	}
 	c.Identity.Match = f.policy.matches[f.r.Intn(len(f.policy.matches))]
 	if f.r.Intn(4) == 0 {
 		c.Identity.FirmwareHandover = ptrTo(false)

@@ -61,6 +61,8 @@ func everything(t testing.TB) *State {
 	fill(t, reflect.ValueOf(&s.formers[0]).Elem())
 	s.history = make([]Revision, 1)
 	fill(t, reflect.ValueOf(&s.history[0]).Elem())
+	bootPools, _ := config.Compile(office(bootp(86400)))
+	s.replaced = []replacedConfig{{grantTermsOf(bootPools, Level), 67}}
 	accounts, tokens := make([]access.Account, 1), make([]access.Token, 1)
 	fill(t, reflect.ValueOf(&accounts[0]).Elem())
 	fill(t, reflect.ValueOf(&tokens[0]).Elem())
@@ -159,6 +161,7 @@ func TestEverything_P14(t *testing.T) {
 			continue
 		}
 		opts := cmp.Options{cmp.Comparer(func(a, b *lease.Calendar) bool { return reflect.DeepEqual(a, b) }), cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, recoveryProgress{}, zone.Serials{}, pinned.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
+		opts = append(opts, cmp.Comparer(func(a, b replacedConfig) bool { return reflect.DeepEqual(a, b) }))
 		if diff := cmp.Diff(a.Interface(), have[name].Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
@@ -189,6 +192,7 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 		"text":                func(s *State) { s.text[0]++ },
 		"formers":             func(s *State) { s.formers[0].until++ },
 		"history":             func(s *State) { s.history[0].Wall++ },
+		"replaced":            func(s *State) { s.replaced[0].at++ },
 		"buckets":             func(s *State) { s.buckets[200] = "x" },
 		"epoch":               func(s *State) { s.epoch++ },
 		"nodes":               func(s *State) { s.nodes[0].Drained = false },

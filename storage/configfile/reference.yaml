@@ -645,7 +645,8 @@ subnets:
     early-reuse: off
 
     # The order in which free addresses are assigned. `spread` distributes clients across the addresses of a pool,
-    # and `lowest` assigns a pool's lower addresses first. Default: spread.
+    # and `lowest` assigns a pool's lower addresses first. IPv4 addresses that end in .0 or .255 come last.
+    # Default: spread.
     allocation: spread
 
     # What a node serves while it has no quorum, besides the rest of each booking. See docs/operations/power-cut.md.

@@ -16,7 +16,7 @@ classes: [{<class> name: lab, test: "true"}],
 shared-networks: [{<network> name: hall, subnets: [10.1.0.0/24]}],
 subnets: [{<subnet> prefix: 10.1.0.0/24, by-class: [{<by> classes: [lab], boot-file-name: a}],
   pools: [{<pool> range: 10.1.0.10-10.1.0.20}],
-  reservations: [{<host> hardware: "02:67:00:00:00:01", address: 10.1.0.5}]}]}`
+  reservations: [{<host> hardware: "02:67:00:00:00:01", hostname: desk}]}]}`
 	type at = map[string]string
 	for _, test := range []struct {
 		leases at
