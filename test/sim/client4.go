@@ -377,6 +377,12 @@ func (d *device) hear(m *dhcpv4.DHCPv4) {
 
 // take accepts an ACK.
 func (d *device) take(addr, server netip.Addr, m *dhcpv4.DHCPv4) {
+	if d.findsClone(addr) {
+		d.addr = addr
+		d.server = server
+		d.decline()
+		return
+	}
 	from := d.sent
 	if d.hasty {
 		from = d.c.w.now

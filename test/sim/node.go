@@ -14,7 +14,6 @@ import (
 	"port67/cluster/policy"
 	"port67/server"
 	"port67/server/dhcp"
-	"port67/server/dhcp4"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -229,26 +228,6 @@ func (n *node) Wait(ctx context.Context, d time.Duration, done <-chan struct{}) 
 	n.waits = append(n.waits, k)
 	k.waiter.wait(min(untilOf(ctx), n.c.w.now+d))
 	n.waits = slices.DeleteFunc(n.waits, func(other *wait) bool { return other == k })
-}
-
-// Probe implements server.Prober. A device that uses the address answers, if the probe reaches it.
-func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
-	n.pauseIfPlanned()
-	n.c.w.sleep(n.c.w.between(time.Millisecond, 100*time.Millisecond))
-	out := make([]server.ProbeAnswer, len(targets))
-	for i, t := range targets {
-		out[i] = server.ProbeAnswer{Asked: true, By: "icmp", InUse: n.c.squatted(t.Addr)}
-		if out[i].InUse && n.c.w.oneIn(2) {
-			out[i].Hardware = "\x02\x67\xff\x00\x00\x01"
-		}
-		for _, d := range n.c.devices {
-			uses := d.phase == bound || d.phase == renewing || d.phase == rebinding
-			if uses && d.addr == t.Addr && !n.c.w.oneIn(4) {
-				out[i].InUse, out[i].Hardware = true, d.shown()
-			}
-		}
-	}
-	return out, nil
 }
 
 // Handled implements server.Notifier. Notifications are collected for a while before they are sent.

@@ -42,6 +42,9 @@ type judge struct {
 	moved   bool          // an operator has advanced the time
 	renews  bool          // the command is a Bind of a client that renews or rebinds
 
+	// declines means that the command is a Decline, which may return a lease to an earlier card.
+	declines bool
+
 	firm   map[netip.Addr]firmPromise
 	before map[netip.Addr]string // the hardware address that a running lease had before its present one
 	claims map[netip.Addr][]claim
@@ -209,6 +212,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		j.noteHeldForMove(index, &c)
 	}
 	_, j.imports = c.(storage.TakeLease)
+	_, j.declines = c.(storage.Decline)
 	bind, _ := c.(storage.Bind)
 	j.renews = bind.Mode == storage.Renewing || bind.Mode == storage.Rebinding
 	if j.renews && r.Refusal == storage.Granted {
@@ -259,9 +263,13 @@ func (j *judge) allowed(index int, c storage.Command, r *storage.Result) {
 			j.broken("P8: entry %d has %v released by %v, which does not have it", index, c.Addr, c.Key)
 		}
 	case storage.Decline:
-		if old := j.book[c.Addr]; !c.Held && !j.actsFor(&old, c.Key, c.CHAddr) {
+		old := j.book[c.Addr]
+		if !c.Held && !j.actsFor(&old, c.Key, c.CHAddr) {
 			j.broken("P7: entry %d has %v declined by %v, which does not have it", index, c.Addr, c.Key)
 		}
+		j.leftToOtherCard(index, &c, &old, r)
+	case storage.Conflict:
+		j.answeredProbe(index, c.Addr)
 	}
 }
 

@@ -214,7 +214,7 @@ func (j *judge) noticed(index int, old, l *lease.Lease) {
 	v, before := j.view(), j.before[l.Addr]
 	switch {
 	case old.Status != lease.Bound || l.Status != lease.Bound || old.Booked <= v.Clock() ||
-		old.Client != l.Client || old.Restored != lease.NotRestored || v.Level() < promiseLevel:
+		old.Client != l.Client || old.Restored != lease.NotRestored || v.Level() < promiseLevel || j.declines:
 		delete(j.before, l.Addr)
 	case old.CHAddr != l.CHAddr && old.CHAddr != "" && l.CHAddr != "":
 		if rival, ok := l.Rival(v.Clock()); before == l.CHAddr && (!ok || rival.CHAddr != old.CHAddr) {

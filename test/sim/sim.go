@@ -89,6 +89,7 @@ func (v *Verdict) Replay() string {
 // cluster holds the nodes, the devices and the network of a world.
 type cluster struct {
 	sharing
+	pings
 	o          Options
 	w          *world
 	net        *net4

@@ -66,6 +66,7 @@ const (
 	chanceOfIPv6    = 4 << 32
 	chanceOfTrust   = 5 << 32
 	chanceOfTimes   = 6 << 32
+	chanceOfProbes  = 67 << 32
 )
 
 // run runs events until true time reaches end, or stop returns true.
