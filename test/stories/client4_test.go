@@ -49,8 +49,10 @@ func (c *client) selectOffer(fields ...dhcpv4.Modifier) *dhcpv4.DHCPv4 {
 	return c.broadcast(dhcpv4.MessageTypeRequest, fields...)
 }
 
-// reboot asks for the last address in INIT-REBOOT, even if its lease has ended.
+// reboot asks for the last address in INIT-REBOOT, even if its lease has ended. The client answers no probe
+// until it gets an ACK.
 func (c *client) reboot() {
+	c.stopAnswering(*c.last.Load())
 	c.boots = true
 	defer func() { c.boots = false }()
 	requested := dhcpv4.OptRequestedIPAddress(c.address().AsSlice())
@@ -102,7 +104,9 @@ func givenIn(r *dhcpv4.DHCPv4) netip.Prefix {
 // message returns a message of the client. Every third client sends an identifier.
 func (c *client) message(kind dhcpv4.MessageType, fields ...dhcpv4.Modifier) *dhcpv4.DHCPv4 {
 	m, _ := dhcpv4.New(append(fields, dhcpv4.WithHwAddr(c.card), dhcpv4.WithMessageType(kind))...)
-	if c.card[5]%3 == 0 {
+	if c.id != nil {
+		m.UpdateOption(dhcpv4.OptClientIdentifier(c.id))
+	} else if c.card[5]%3 == 0 {
 		m.UpdateOption(dhcpv4.OptClientIdentifier(append([]byte{1}, c.card...)))
 	}
 	return m

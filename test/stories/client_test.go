@@ -27,7 +27,10 @@ type client struct {
 	card   net.HardwareAddr
 	six    bool
 	port   string // the circuit ID or Interface-Id that its relay agent adds, if any
+	id     []byte // its DHCPv4 client identifier, if that does not depend on its card
 	chance *rand.Rand
+	// ignoresPings is set if it has a firewall, as every fourth client does.
+	ignoresPings bool
 	// only is the node that its next messages reach, or the zero Addr for all nodes.
 	only netip.Addr
 	// missesReply is set if the last reply of its next exchange is lost.
@@ -58,6 +61,7 @@ func (w *world) newClient(link byte) *client {
 		chance: rand.New(rand.NewPCG(w.seed, number)), leases: map[netip.Prefix]time.Duration{},
 		replies: make(chan *dhcpv4.DHCPv4, 16), replies6: make(chan *dhcpv6.Message, 16),
 	}
+	c.ignoresPings = number%4 == 0
 	c.last.Store(new(netip.Prefix))
 	w.clients.Store(c.card.String(), c)
 	return c
@@ -112,6 +116,7 @@ func (c *client) idle(most time.Duration) { pass(time.Duration(c.chance.Int64N(i
 func (c *client) granted(a netip.Prefix, span time.Duration) {
 	now := c.w.now()
 	c.leases[a] = now + span
+	c.answerFor(a, now+span)
 	if a.IsSingleIP() {
 		c.grants++
 		c.last.Store(&a)
@@ -134,11 +139,13 @@ func (c *client) denied(a netip.Prefix) {
 		}
 	}
 	delete(c.leases, a)
+	c.stopAnswering(a)
 	c.w.tell(func(j *oracle.Judge) { j.Denied(c.w.now(), c.card.String(), a) })
 }
 
 func (c *client) leave(a netip.Prefix) {
 	delete(c.leases, a)
+	c.stopAnswering(a)
 	c.w.tell(func(j *oracle.Judge) { j.Left(c.w.now(), c.card.String(), a) })
 }
 

@@ -17,6 +17,7 @@
 //	declaration_test.go how the administrator states that an old device is gone
 //	denial_test.go   which denials of running leases are right
 //	device_test.go   what the clients do, and which of them must get an answer
+//	pings_test.go    the devices that answer pings; clones, changing cards and second cards
 //	client*_test.go  the leases and messages of a client
 //
 // This package is test machinery.

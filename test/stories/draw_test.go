@@ -71,6 +71,7 @@ func (a *author) drawLongCut() string {
 
 // tell founds the cluster, draws episodes until they have lasted for some time, and returns the whole story.
 func (a *author) tell(episodes []func(), least time.Duration) string {
+	a.squatters()
 	a.say("found n1")
 	a.say("join", a.nodes[1:]...)
 	a.say("settle")
@@ -86,6 +87,7 @@ func (a *author) tell(episodes []func(), least time.Duration) string {
 			a.say("reboots")
 			a.say("tenant")
 			a.say("resume")
+			a.pings()
 		}
 	}
 	a.say("reuse")
@@ -112,6 +114,20 @@ func (a *author) say(verb string, args ...string) {
 	a.lines = append(a.lines, strings.Join(append([]string{verb}, args...), " "))
 }
 
+// squatters puts up to six devices into the pool of the link racks. With the address of an original, a clone
+// then meets fewer answers than dhcp4.AnswersMax.
+func (a *author) squatters() {
+	for _, host := range a.Perm(10)[:a.IntN(7)] {
+		a.say("squatter", fmt.Sprintf("10.%d.0.%d", racks, firstHost+host))
+	}
+}
+
+// pings boots devices whose addresses depend on the default ping.
+func (a *author) pings() {
+	a.say(pick(a, "clones", "new-cards", "second-card", "echoes"))
+	a.waited += 2 * time.Second
+}
+
 // recovery returns a time that is longer than a recovery and than a booking.
 func (a *author) recovery() time.Duration { return 2*a.office + 16*time.Second }
 
@@ -121,6 +137,7 @@ func (a *author) outage() {
 		a.say(a.death(), down...)
 		a.say("newcomer")
 		a.say("reboots")
+		a.pings()
 		a.wait(0, a.office)
 		a.say("start", down...)
 	}

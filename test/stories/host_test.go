@@ -14,7 +14,6 @@ import (
 	"port67/server"
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
-	"port67/server/dhcp4"
 	"port67/server/listen"
 	"port67/storage/disk"
 )
@@ -112,16 +111,6 @@ func (l *link) Send6(_ context.Context, payload []byte, _ dhcp.Dest) error {
 		l.m.w.reply6(l.m, payload)
 	}
 	return nil
-}
-
-// Probe finds the squatters. The other devices answer no probes.
-func (l *link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
-	answers := make([]server.ProbeAnswer, len(targets))
-	for i, target := range targets {
-		_, inUse := l.m.w.squatters.Load(target.Addr)
-		answers[i] = server.ProbeAnswer{Asked: true, InUse: inUse}
-	}
-	return answers, nil
 }
 
 func (l *link) Addresses6() []netip.Addr { return []netip.Addr{l.m.address6()} }

@@ -28,6 +28,11 @@ const (
 	// tight is like quiet, but its pools are so small that a newcomer is booked only for its lease time. So the
 	// first renewal needs the log.
 	tight = 5
+	// racks has the squatters, the clones and the machines with several cards. Nodes offer its lowest free
+	// addresses, which the squatters use.
+	racks = 6
+	// walled is behind a router that sometimes answers every ping.
+	walled = 7
 )
 
 // The top level has a short lease time, because the default would prolong a recovery.
@@ -38,6 +43,9 @@ booking: {grace: 10s + 1%%, pause: 1s%s}
 subnets:
 `
 	subnetText = "  - {prefix: %q, lease: {default: %[2]s, max: %[2]s}, pools: [%s], reservations: [%s]}\n"
+	pingedText = `  - {prefix: 10.%d.0.0/24, lease: {default: %s, max: %[2]s}, allocation: lowest,
+     pools: [10.%[1]d.0.10-10.%[1]d.0.250]}
+`
 )
 
 const (
@@ -143,6 +151,8 @@ func (w *world) config(p plan) (*config.Config, string) {
 		source += p.subnetText(true)
 		source += tenantSubnets(quiet, 250, w.office.lease)
 		source += tenantSubnets(tight, 18, w.office.lease)
+		source += fmt.Sprintf(pingedText, racks, seconds(w.office.lease))
+		source += fmt.Sprintf(pingedText, walled, seconds(w.office.lease))
 	}
 	source += fmt.Sprintf(subnetText, "10.1.0.0/24", "10s", "10.1.0.10-10.1.0.21", "")
 	source += fmt.Sprintf(subnetText, "10.2.0.0/24", w.lease, "10.2.0.10-10.2.0.99", "")

@@ -69,6 +69,14 @@ import (
 //	extends             the last tenants must get an ACK that extends their leases
 //	silent n1           this node must not answer the last tenants
 //
+// These steps are for the default ping, and need an office, or the subnets 10.6.0.0/24 and 10.7.0.0/24. After
+// each step, only addresses that have answered another kind of probe may be out of service:
+//
+//	clones       three machines with one identifier boot in turn, and must get different addresses
+//	new-cards    a machine restarts four times with a new card, and must keep its address
+//	second-card  a second card declines the address of the first card, which must keep it
+//	echoes       a newcomer and new-cards, behind a router that answers every ping
+//
 // These steps are for long cuts, and need an office too. From isolate to mend, there must be no other faults:
 //
 //	regulars      switches on clients that renew by the timers of real clients, until mend
@@ -120,8 +128,11 @@ type world struct {
 	seed      uint64 // of the clients
 	net       network
 	machines  []*machine
-	clients   sync.Map // by hardware address
-	squatters sync.Map // their addresses
+	clients   sync.Map    // by hardware address
+	squatters sync.Map    // their addresses
+	uses      sync.Map    // the last use of each IPv4 address
+	probed    sync.Map    // the addresses that have answered a probe other than a brief ping
+	echoes    atomic.Bool // the router of the link walled answers every ping
 	cards     atomic.Uint64
 	lossless  atomic.Bool // all messages of the clients reach all nodes, and all replies arrive
 	// disturbed is the last time at which a fault began or ended.
@@ -275,6 +286,8 @@ func (w *world) step(verb string, args []string) (err error) {
 		return w.deviceStep(verb, args)
 	case "squatter":
 		return w.addSquatter(value)
+	case "clones", "new-cards", "second-card", "echoes":
+		return w.pingStep(verb)
 	case "settle":
 		return w.settle()
 	case "newcomer":
