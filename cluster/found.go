@@ -164,6 +164,7 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 			return nil, fmt.Errorf("backup: refused (%d): %s", r.Refusal, r.Detail)
 		}
 		old.SetWarrant(was, warrant)
+		old.AdvanceIndex()
 		commands, revision = nil, storage.ViewOf(old).Revision()
 	}
 	if first != nil {
@@ -184,7 +185,7 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 	var entries [][]byte
 	for i, c := range commands {
 		entry := storage.Entry{At: lease.Genesis, Commands: []storage.Command{c}}
-		if r := trial.Apply(uint64(i+2), entry)[0]; r.Refusal != storage.Granted {
+		if r := trial.Apply(firstIndex(old)+1+uint64(i), entry)[0]; r.Refusal != storage.Granted {
 			return nil, fmt.Errorf("first configuration: refused (%d): %s", r.Refusal, r.Detail)
 		}
 		b, err := logcodec.Encode(entry)
@@ -194,6 +195,15 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 		entries = append(entries, b)
 	}
 	return entries, nil
+}
+
+// firstIndex returns the index of Raft's initial configuration, which the first entries follow. old is the
+// prepared state of a restore, or nil.
+func firstIndex(old *storage.State) uint64 {
+	if old == nil {
+		return 1
+	}
+	return storage.ViewOf(old).Index()
 }
 
 // newPair generates a key and a certificate for it, both as PEM.
@@ -255,8 +265,8 @@ func copyOf(s *storage.State) (*storage.State, error) {
 }
 
 // bootstrap writes Raft's initial configuration, followed by the first entries. The node commits them when it
-// elects itself at its first start. If old is not nil, it becomes a snapshot at index 1. The log has no entry
-// at that index, so nodes that join receive the snapshot.
+// elects itself at its first start. If old is not nil, it becomes a snapshot at its index. The log has no
+// entry at that index, so nodes that join receive the snapshot.
 func bootstrap(f *disk.Folder, node storage.Node, old *storage.State, entries [][]byte) error {
 	logger := raftLogger(slog.New(slog.DiscardHandler))
 	log, err := f.Log(nil, logger)
@@ -282,7 +292,7 @@ func bootstrap(f *disk.Folder, node storage.Node, old *storage.State, entries []
 		return fmt.Errorf("data folder %s: %w", f.Dir(), err)
 	}
 	for i, b := range entries {
-		entry := &raft.Log{Index: uint64(i + 2), Term: 1, Type: raft.LogCommand, Data: b}
+		entry := &raft.Log{Index: firstIndex(old) + 1 + uint64(i), Term: 1, Type: raft.LogCommand, Data: b}
 		if err := log.StoreLog(entry); err != nil {
 			return fmt.Errorf("data folder %s: %w", f.Dir(), err)
 		}
@@ -297,7 +307,8 @@ func writeFirst(snapshots *disk.Snapshots, terms raft.StableStore, transport raf
 	if err := terms.SetUint64([]byte("CurrentTerm"), 1); err != nil { // The Raft library's key.
 		return err
 	}
-	sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, founder, 1, transport)
+	index := firstIndex(old)
+	sink, err := snapshots.Create(raft.SnapshotVersionMax, index, 1, founder, index, transport)
 	if err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.followReceivers(compiled.Config)
 	s.followSources(compiled.Config)
 	s.leases.CountBy(counter(compiled), countUnder(s.config, compiled))
-	s.revision++
+	s.revision = max(s.revision, s.recovery.caution.floor) + 1
 	s.noteReplaced(compiled)
 	s.awaitNewConfig(compiled)
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })

@@ -160,6 +160,7 @@ func (s *State) appendSettled(b []byte) []byte {
 		b = appendText(b, section.write(s, nil))
 	}
 	b = s.calendar.Append(b)
+	b = s.recovery.caution.append(b)
 	return s.identity.second.append(s.recovery.predecessor.append(b))
 }
 

@@ -261,6 +261,9 @@ func writeTrail(s *State, b []byte) []byte {
 		b = appendText(appendText(appendText(appendText(b, r.Source), r.Method), r.Subject), r.Outcome)
 		b = binary.AppendVarint(binary.AppendUvarint(b, r.Revision), int64(r.At))
 		b = binary.AppendVarint(b, r.Wall)
+		if r.IsRestore() {
+			b = binary.AppendUvarint(b, r.Number)
+		}
 	}
 	return b
 }
@@ -276,6 +279,9 @@ func parseTrail(s *State, p *parser) {
 		r.Author, r.Role = p.text(), access.Role(p.octet())
 		r.Source, r.Method, r.Subject, r.Outcome = p.text(), p.text(), p.text(), p.text()
 		r.Revision, r.At, r.Wall = p.uvarint(), lease.Instant(p.varint()), p.varint()
+		if r.IsRestore() {
+			r.Number = p.uvarint()
+		}
 		records = append(records, r)
 	}
 	s.trail = access.NewTrail(records)

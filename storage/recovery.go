@@ -28,6 +28,7 @@ type recovery struct {
 	reassigned []netip.Addr
 	// predecessor describes the nodes that this cluster has continued without.
 	predecessor predecessor
+	caution     caution
 	// evidence is empty except in a state that is being restored.
 	evidence restoreEvidence
 }
@@ -42,9 +43,9 @@ func (s *State) Revive(f Found, wall int64) Result {
 }
 
 // Prepare turns s, the state of a backup, into the state of a new cluster with one node. It is called once,
-// before the state is in a log, and the new log begins at index 1. wall is the wall time in seconds since
-// 1970, or 0 if it is unknown. The old cluster may serve until the new one starts, so the first command of
-// the first leader judges the age of the backup again (View.FirstCommand).
+// before the state is in a log, and sets the index to 1 (see AdvanceIndex). wall is the wall time in seconds
+// since 1970, or 0 if it is unknown. The old cluster may serve until the new one starts, so the first command
+// of the first leader judges the age of the backup again (View.FirstCommand).
 //
 // Clients may use leases that the old cluster granted after the backup. Each pool is therefore closed to new
 // clients until every lease that it may have granted has ended (waits.go). The leases of the backup stay with
@@ -78,8 +79,10 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	if f.Node.Level < feature.Recoveries {
 		s.recovery.predecessor.progress = recoveryProgress{}
 	}
+	floor := s.floorAfter(wall)
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
+	s.beginCaution(floor, wall)
 	if last, known := ViewOf(s).Wall(); known && s.calendar == nil { // The backup is from a lower level.
 		s.noteDate(last)
 	}

@@ -40,6 +40,7 @@ const (
 	calendarSection  = "calendar"  // the dates of past instants
 
 	predecessorSection = "predecessor" // the cluster from which this one was restored
+	cautionSection     = "caution"     // the precautions of a restore
 	authoritySection   = "authority"   // the second authority, during a replacement
 	endedSection       = "ended"       // the addresses that wait after a reservation without a quorum
 	diffsSection       = "diffs"       // the old and new values of the audit records
@@ -124,6 +125,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if b := f.settled.recovery.predecessor.append(nil); len(b) > 0 {
 		w.section(predecessorSection, b)
+	}
+	if b := f.settled.recovery.caution.append(nil); len(b) > 0 {
+		w.section(cautionSection, b)
 	}
 	if b := f.settled.identity.second.append(nil); len(b) > 0 {
 		w.section(authoritySection, b)
@@ -314,6 +318,8 @@ func (r *restorer) take(name string, payload []byte) error {
 		r.state.dated = clockAnchor{lease.Instant(p.varint()), p.varint()}
 	case name == predecessorSection && r.settled == len(settled):
 		r.state.recovery.predecessor = parsePredecessor(&p)
+	case name == cautionSection && r.settled == len(settled):
+		r.state.recovery.caution = parseCaution(&p)
 	case name == authoritySection && r.settled == len(settled):
 		r.state.identity.second = secondAuthority{p.octets(), p.octets()}
 	case name == endedSection && r.settled == len(settled):
@@ -328,7 +334,7 @@ func (r *restorer) take(name string, payload []byte) error {
 	case slices.Contains([]string{
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
 		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, diffsSection,
-		endSection,
+		cautionSection, endSection,
 	}, name) || known(name):
 		return errors.New("out of order")
 	default:

@@ -45,6 +45,7 @@
 //	forecast.go             how long a restore or a change would close the pools
 //	waittext.go             the waits of a recovery, described for operators
 //	restoreevidence.go      what a restore has read besides the restored state
+//	caution.go              the numbers, credentials and labels of a restored cluster
 //	recoveryend.go          the end of a recovery, and of its precautions
 //	predecessor.go          what a cluster keeps of the nodes that it has continued without
 //	dates.go                what follows wall time: the calendar, join tokens, serial numbers

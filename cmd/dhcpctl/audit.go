@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -214,10 +215,9 @@ detected only if you compare its last hashes with those that you have stored els
 				records = append(records, storedRecord(m))
 			}
 			if n := access.Verify(records); n != 0 {
-				return fmt.Errorf("%s: record %d does not match the preceding record: one of the two was changed, or "+
-					"records between them were removed", args[0], n)
+				return errBrokenChain(args[0], records, n)
 			}
-			remarks, err := verifyValues(exported)
+			remarks, err := verifyValues(exported, records)
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
@@ -240,6 +240,17 @@ detected only if you compare its last hashes with those that you have stored els
 	}
 	c.Flags().BoolVar(&offline, "offline", false, "check only the file, without contacting a node")
 	return c
+}
+
+// errBrokenChain returns the error for a file whose record n does not fit.
+func errBrokenChain(file string, records []access.Record, n uint64) error {
+	if slices.ContainsFunc(records, func(r access.Record) bool { return r.Number == n && r.IsRestore() }) {
+		return fmt.Errorf("%s: record %d is a restore, and does not match the last record of its backup: one of "+
+			"the two was changed or removed, or the file begins after the backup; if so, put the earlier export "+
+			"in front of it", file, n)
+	}
+	return fmt.Errorf("%s: record %d does not match the preceding record: one of the two was changed, or "+
+		"records between them were removed", file, n)
 }
 
 // verifyInCluster checks that the last record of a file matches the cluster's record with the same number.
@@ -371,10 +382,18 @@ func hashOf(text string) (hash [sha256.Size]byte) {
 
 // verifyValues checks the chain of the values in an export, whose records have been verified. It returns
 // remarks about values that the file lacks.
-func verifyValues(records []*adminv1.AuditRecord) (remarks []string, _ error) {
-	var before *adminv1.AuditDiff
+func verifyValues(records []*adminv1.AuditRecord, stored []access.Record) (remarks []string, _ error) {
 	withheld := 0
 	for i, r := range records {
+		var before *adminv1.AuditDiff
+		preceding := access.Preceding(stored, i)
+		if preceding >= 0 {
+			before = records[preceding].GetDiff()
+		}
+		if preceding < i-1 {
+			remarks = append(remarks, fmt.Sprintf("Records %d to %d were lost in a restore. Nothing proves that "+
+				"the file has the last of the lost records.", stored[preceding+1].Number, stored[i-1].Number))
+		}
 		m := r.GetDiff()
 		switch {
 		case m == nil && before == nil:
@@ -390,7 +409,6 @@ func verifyValues(records []*adminv1.AuditRecord) (remarks []string, _ error) {
 		if m.GetWithheld() {
 			withheld++
 		}
-		before = m
 	}
 	if withheld > 0 {
 		remarks = append(remarks,

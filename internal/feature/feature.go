@@ -195,3 +195,10 @@ const (
 	// LaterBOOTP keeps the BOOTP leases that a restore has read after the restored moment.
 	LaterBOOTP = 11
 )
+
+// Level 11.
+const (
+	// CautiousRestore keeps a restore from repeating numbers, and from reviving credentials and labels that may
+	// have been withdrawn after the backup.
+	CautiousRestore = 11
+)

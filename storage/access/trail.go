@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -30,7 +31,7 @@ type Origin struct {
 // Record is one change through the admin API. It holds the hash of the preceding record, so no record can be
 // altered, removed or inserted without changing all later records.
 type Record struct {
-	Number uint64 // 1, 2, 3 …
+	Number uint64 // 1, 2, 3 …; the record of a restore skips numbers
 	Origin
 	// Outcome is "granted" or the name of a refusal. A change that takes more than one command has two records
 	// with the same Origin: "begun", and then "granted" or "failed".
@@ -43,6 +44,12 @@ type Record struct {
 	// releases verify it.
 	Diff ChainLink
 }
+
+// restoreMethod is the Method of the record of a restore (level 11).
+const restoreMethod = "port67d/Restore"
+
+// IsRestore reports whether r is the record of a restore. It follows the last record of the backup.
+func (r *Record) IsRestore() bool { return r.Method == restoreMethod }
 
 // Sum returns the hash that r must have: the SHA-256 of its fields, each followed by a newline. Hashes are
 // written in hex, numbers in decimal, and the role by its name.
@@ -64,12 +71,15 @@ func (r *Record) Sum() [sha256.Size]byte {
 type Trail struct{ records []Record }
 
 // NewTrail returns a Trail of records. It recomputes their numbers, links and hashes, starting from the first
-// record.
+// record. The record of a restore keeps its number.
 func NewTrail(records []Record) Trail {
 	for i := range records {
 		r := &records[i]
 		if i > 0 {
-			r.Number, r.Previous = records[i-1].Number+1, records[i-1].Hash
+			r.Previous = records[i-1].Hash
+		}
+		if i > 0 && !r.IsRestore() {
+			r.Number = records[i-1].Number + 1
 		}
 		r.Hash = r.Sum()
 	}
@@ -77,12 +87,21 @@ func NewTrail(records []Record) Trail {
 }
 
 // Add adds a record, and sets its number, link and hash.
-func (t *Trail) Add(r Record) {
+func (t *Trail) Add(r Record) { t.add(t.Last().Number+1, r) }
+
+// AddRestore is Add for the record of a restore. number must be higher than all lost numbers.
+func (t *Trail) AddRestore(number uint64, r Record) {
+	r.Method = restoreMethod
+	t.add(number, r)
+}
+
+func (t *Trail) add(number uint64, r Record) {
 	for _, text := range []*string{&r.Author, &r.Source, &r.Method, &r.Subject} {
 		*text = oneLine(*text)
 	}
 	last := t.Last()
-	r.Number, r.Previous = last.Number+1, last.Hash
+	r.Number = number
+	r.Previous = last.Hash
 	r.Hash = r.Sum()
 	r.Diff.Chain(last.Diff.Hash, r.Hash)
 	t.records = append(t.records, r)
@@ -120,9 +139,27 @@ func (t *Trail) Records() []Record { return t.records }
 func Verify(records []Record) uint64 {
 	for i := range records {
 		r := &records[i]
-		if r.Hash != r.Sum() || i > 0 && (r.Previous != records[i-1].Hash || r.Number != records[i-1].Number+1) {
+		if r.Hash != r.Sum() || i > 0 && !isLinked(records, i) {
 			return r.Number
 		}
 	}
 	return 0
+}
+
+// isLinked reports whether records[i] continues the records before it.
+func isLinked(records []Record, i int) bool {
+	r, before := &records[i], &records[i-1]
+	if r.IsRestore() {
+		return r.Number > before.Number && (r.Previous == [sha256.Size]byte{} || Preceding(records, i) >= 0)
+	}
+	return r.Previous == before.Hash && r.Number == before.Number+1
+}
+
+// Preceding returns the index of the record that records[i] continues, or -1. That is i-1, unless an export
+// contains records that a restore has lost.
+func Preceding(records []Record, i int) int {
+	if !records[i].IsRestore() {
+		return i - 1
+	}
+	return slices.IndexFunc(records[:i], func(r Record) bool { return r.Hash == records[i].Previous })
 }

@@ -430,7 +430,7 @@ func (s *Service) describe(e *history.Entry) *adminv1.Event {
 }
 
 // eventID returns the unique ID of an event, which is the same on all nodes. It includes the cluster ID,
-// because a cluster that is restored from a backup starts a new log and reuses the indexes.
+// because other clusters use the same indexes.
 func (s *Service) eventID(e *history.Entry) string {
 	var cluster string
 	s.Cluster.Read(func(v storage.View) { cluster = v.ClusterID() })

@@ -146,13 +146,13 @@ const withdraw = (place, what, path, request, effect, deleted, restored, records
   const draft = await post(path, { ...request, delete: true });
   const change = await changeOf(draft);
   let made;
+  let before; // A fresh preview may have replaced the draft.
   if (!place.isConnected || !await preview({ ...change, title: `Delete the ${what}?`, note: el("p", {}, effect), action: "Delete", grave: true,
-    apply: async (more) => { made = await change.apply(more); } })) return;
+    apply: async (more) => { made = await change.apply(more); before = more.expected_revision; } })) return;
   const failure = records.length > 0 && await deleteRecords(records).catch((e) => e);
   await deleted();
   if (failure) throw new Error(`The ${what} was deleted, but some of its reservations may remain. Delete them under Devices, Reservations. ${failure.message}`);
   const done = records.length ? `The ${what} and ${many(records.length, "reservation")} were deleted. Undo restores only the subnet.` : `The ${what} was deleted.`;
-  const before = String(made.revision - 1); // A fresh preview may have replaced the draft.
   revocable(done, async () => {
     const { revision: { revision: now } } = await get("/v1/config");
     if (now !== made.revision) {
