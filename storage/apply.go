@@ -160,6 +160,8 @@ func (s *State) dispatch(c Command) Result {
 		return s.beginRecovery(c)
 	case ForgetOldMembers:
 		return s.forgetOldMembers()
+	case ConfirmRestore:
+		return s.confirmRestore(c)
 	case EndWaits:
 		return s.endWaits(c)
 	case Batch:

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 
 	"port67/internal/feature"
@@ -14,6 +15,8 @@ type caution struct {
 	// floor is above every number that the old cluster has given out, and below every number that this cluster
 	// gives out. It is 0 unless the cluster was restored.
 	floor uint64
+	// credentials are those of the restored administrators, until somebody confirms them.
+	credentials access.Credentials
 }
 
 const (
@@ -41,7 +44,12 @@ func (s *State) beginCaution(floor uint64, wall int64) {
 	if s.before(feature.CautiousRestore) {
 		return
 	}
-	s.recovery.caution = caution{floor: floor}
+	s.access.EndLogins()
+	if future := s.recovery.evidence.future; future != nil {
+		s.access.KeepWithdrawn(&future.access)
+	}
+	s.recovery.caution = caution{floor: floor, credentials: s.access.OfAdministrators()}
+	s.confirmRestore(s.recovery.evidence.confirmed)
 	s.reservations.SetCounters(floor, floor)
 	s.access.SetVersions(floor)
 	s.trail.AddRestore(floor+1, access.Record{
@@ -62,16 +70,61 @@ func (s *State) AdvanceIndex() {
 	s.receiversDigest.changed()
 }
 
+// foreseeAccount passes a later change of an account to the future state after a gap. That state may have
+// refused the change, because it has missed a version.
+func (h *restoreEvidence) foreseeAccount(a access.Account) {
+	if h.gap && h.future != nil {
+		known, _ := h.future.access.Account(a.Name)
+		h.future.access.Put(known.Version, a)
+	}
+}
+
+// ConfirmRestore is the command that releases what a restore has withheld, because an operator states that
+// it was not withdrawn after the backup.
+type ConfirmRestore struct {
+	Credentials bool // of the administrators
+	Labels      bool // of all reservations
+}
+
+func (ConfirmRestore) command() {}
+
+// ConfirmAhead confirms a restore before it withholds anything. Like Foresee, it is only for a state that is
+// passed to Prepare.
+func (s *State) ConfirmAhead(c ConfirmRestore) { s.recovery.evidence.confirmed = c }
+
+func (s *State) confirmRestore(c ConfirmRestore) Result {
+	if r, beyond := Beyond(c, s.level); beyond {
+		return r
+	}
+	if c.Credentials {
+		s.recovery.caution.credentials = nil
+	}
+	s.settled.changed()
+	return Result{}
+}
+
+// WaitingCredentials returns the credentials that a restore has withheld. The caller must not modify them.
+func (v View) WaitingCredentials() access.Credentials { return v.s.recovery.caution.credentials }
+
 // append appends c for snapshots and digests; nothing unless the cluster was restored.
 func (c *caution) append(b []byte) []byte {
 	if c.floor == 0 {
 		return b
 	}
 	b = binary.AppendUvarint(b, c.floor)
+	b = binary.AppendUvarint(b, uint64(len(c.credentials)))
+	for i := range c.credentials {
+		b = append(b, c.credentials[i][:]...)
+	}
 	return b
 }
 
 func parseCaution(p *parser) (c caution) {
 	c.floor = p.uvarint()
+	for range p.count() {
+		var hash [sha256.Size]byte
+		copy(hash[:], p.take(sha256.Size))
+		c.credentials = append(c.credentials, hash)
+	}
 	return c
 }

@@ -105,6 +105,8 @@ var commandLevels = []levelRow{
 	whenClient(feature.Cards, "a clone", func(c Client) bool { return c.Clone }),
 	whenClient(feature.HeldMoves, "an offer that is in use", func(c Client) bool { return c.OfferInUse }),
 	when(feature.Cards, "a quarantine for all cards", func(c Decline) bool { return c.ByOperator }),
+
+	kind[ConfirmRestore](feature.CautiousRestore, "the confirmation of a restore"),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

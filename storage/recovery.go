@@ -51,9 +51,10 @@ func (s *State) Revive(f Found, wall int64) Result {
 // clients until every lease that it may have granted has ended (waits.go). The leases of the backup stay with
 // their clients (restored.go). design/backups.md#restored-leases has the argument.
 //
-// The configuration, its history and the accounts are kept. The members, their buckets, addresses and join
-// tokens are dropped, so the old cluster is a foreign server if it comes back. As in every new cluster, the
-// feature level is that of the first node, so a recovery does not repeat the bugs of earlier releases.
+// The configuration, its history and the accounts are kept, with precautions (caution.go). The members, their
+// buckets, addresses and join tokens are dropped, so the old cluster is a foreign server if it comes back. As
+// in every new cluster, the feature level is that of the first node, so a recovery does not repeat the bugs
+// of earlier releases.
 func (s *State) Prepare(f Found, wall int64) Result {
 	switch {
 	case !s.founded():

@@ -18,6 +18,8 @@ type restoreEvidence struct {
 	future *State
 	// gap is set if future has missed entries, so that its results may differ from those in the old cluster.
 	gap bool
+	// confirmed is the argument of ConfirmAhead.
+	confirmed ConfirmRestore
 	// earlier holds the settings before each entry that may be uncommitted. These states have no leases.
 	earlier []*State
 	// contested are the addresses whose reservations are not trusted.
@@ -67,6 +69,8 @@ func (s *State) foreseeCommand(c Command) {
 		for _, part := range c.Commands {
 			s.foreseeCommand(part)
 		}
+	case PutAccount:
+		s.recovery.evidence.foreseeAccount(c.Account)
 	case SetConfig:
 		if c.Config == nil {
 			return

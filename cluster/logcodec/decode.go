@@ -67,7 +67,7 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 	case *raftlogv1.Command_SetConfig, *raftlogv1.Command_DeleteLease, *raftlogv1.Command_ReleaseLease,
 		*raftlogv1.Command_TakeLease, *raftlogv1.Command_ClearDeclined, *raftlogv1.Command_AdvanceTime,
 		*raftlogv1.Command_EndRecovery, *raftlogv1.Command_BeginRecovery, *raftlogv1.Command_ForgetOldMembers,
-		*raftlogv1.Command_EndWaits:
+		*raftlogv1.Command_EndWaits, *raftlogv1.Command_ConfirmRestore:
 		return d.operatorCommand(m)
 	case *raftlogv1.Command_SetBuckets:
 		d.check("SetBuckets", k.SetBuckets)
@@ -185,6 +185,10 @@ func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 	case *raftlogv1.Command_EndWaits:
 		d.check("EndWaits", k.EndWaits)
 		return storage.EndWaits{Through: k.EndWaits.GetThrough()}
+	case *raftlogv1.Command_ConfirmRestore:
+		c := k.ConfirmRestore
+		d.check("ConfirmRestore", c)
+		return storage.ConfirmRestore{Credentials: c.GetCredentials(), Labels: c.GetLabels()}
 	case *raftlogv1.Command_ForgetOldMembers:
 		d.check("ForgetOldMembers", k.ForgetOldMembers)
 		return storage.ForgetOldMembers{}

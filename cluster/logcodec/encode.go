@@ -18,7 +18,7 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 		e.clientCommand(m, c)
 	case storage.DeleteLease, storage.ReleaseLease, storage.TakeLease, storage.ClearDeclined,
 		storage.AdvanceTime, storage.EndRecovery, storage.SetConfig, storage.BeginRecovery,
-		storage.ForgetOldMembers, storage.EndWaits:
+		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore:
 		e.operatorCommand(m, c)
 	default:
 		e.clusterCommand(m, c)
@@ -113,6 +113,10 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 	case storage.EndWaits:
 		m.Kind = &raftlogv1.Command_EndWaits{EndWaits: &raftlogv1.EndWaits{Through: c.Through}}
+	case storage.ConfirmRestore:
+		m.Kind = &raftlogv1.Command_ConfirmRestore{ConfirmRestore: &raftlogv1.ConfirmRestore{
+			Credentials: c.Credentials, Labels: c.Labels,
+		}}
 	case storage.ForgetOldMembers:
 		m.Kind = &raftlogv1.Command_ForgetOldMembers{ForgetOldMembers: &raftlogv1.ForgetOldMembers{}}
 	}

@@ -380,6 +380,7 @@ ping, which it may ignore. To stop the checks, run the command again without --p
 func backupRestore(inv *invocation.Invocation) *cobra.Command {
 	var keys backup.Keys
 	var node, conf, until string
+	var credentials, labels bool
 	c := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Create a new cluster from a backup, on this machine",
@@ -410,6 +411,12 @@ get no address from the pools; see dhcpctl cluster status.`,
 					command = append(command, f[0], f[1])
 				}
 			}
+			if credentials {
+				command = append(command, "--trust-credentials")
+			}
+			if labels {
+				command = append(command, "--trust-labels")
+			}
 			service := "port67d"
 			if self, err := os.Executable(); err == nil {
 				if beside := filepath.Join(filepath.Dir(self), service); isFile(beside) {
@@ -427,6 +434,7 @@ get no address from the pools; see dhcpctl cluster status.`,
 		},
 	}
 	keyFlags(c, &keys)
+	cli.TrustFlags(c, &credentials, &labels)
 	c.Flags().StringVar(&node, "node", "", "node file of the new node (default /etc/port67/node.yaml)")
 	c.Flags().StringVar(&conf, "config", "", "configuration to use instead of the one in the backup")
 	c.Flags().StringVar(&until, "until", "",

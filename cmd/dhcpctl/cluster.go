@@ -26,10 +26,11 @@ func clusterNoun(inv *invocation.Invocation) *cobra.Command {
 		"Show the state of the cluster, add and remove nodes, and change the leader.",
 		clusterStatus(inv), clusterToken(inv), clusterRemove(inv), clusterTransfer(inv), clusterTakeOver(inv),
 		clusterForgetOld(inv), clusterAdvanceTime(inv), authorityNoun(inv),
-		cli.Noun("recovery", "End the recovery after a restore or a take-over early",
-			`End the recovery early. The recovery is the period after a restore, or after a take-over
-that may lack leases, in which new clients get no address from the pools.`,
-			clusterRecoveryEnd(inv)),
+		cli.Noun("recovery", "End a recovery early, and confirm what a restore has withheld",
+			`End the recovery early, and confirm the credentials and labels that a restore has withheld.
+The recovery is the period after a restore, or after a take-over that may lack leases, in
+which new clients get no address from the pools.`,
+			clusterRecoveryEnd(inv), clusterRecoveryConfirm(inv)),
 		cli.Noun("upgrade", "Run an upgrade, show its progress, and finish it",
 			"Run a rolling upgrade, show its progress, wait before the next node, and finish the upgrade.",
 			clusterUpgradeStatus(inv), clusterUpgradeRun(inv), clusterUpgradeWait(inv), clusterUpgradeFinalize(inv)))

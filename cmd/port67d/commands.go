@@ -44,7 +44,9 @@ administrator. If the node file or the configuration has an error, nothing is cr
 Start the node afterwards with port67d run.
 
 With --restore, the new cluster continues with the leases, configuration and accounts of
-a lost cluster. They are read from a backup, or from the data folder of a stopped node.`,
+a lost cluster. They are read from a backup, or from the data folder of a stopped node.
+The credentials of administrators, and boot scripts that read labels, then wait for
+dhcpctl cluster recovery confirm, because they may have been withdrawn after the backup.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d init --restore port67.backup --identity backup.key`,
 		Args: noArguments,
@@ -61,7 +63,12 @@ a lost cluster. They are read from a backup, or from the data folder of a stoppe
 		"file with the passphrase of the backup in its first line")
 	cmd.Flags().TimeVar(&wish.Until, "until", time.Time{}, []string{time.RFC3339},
 		"restore the state at this time, as in 2026-11-24T14:02:00Z (default: the latest)")
+	var trusted storage.ConfirmRestore
+	cli.TrustFlags(cmd, &trusted.Credentials, &trusted.Labels)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *archive == "" && trusted != (storage.ConfirmRestore{}) {
+			return usage(errors.New("--trust-credentials and --trust-labels require --restore"))
+		}
 		s, err := settings()
 		if err != nil {
 			return err
@@ -73,35 +80,43 @@ a lost cluster. They are read from a backup, or from the data folder of a stoppe
 				return err
 			}
 		}
-		var saved *backup.Restored
-		var old *storage.State
-		var from string
-		if info, err := os.Stat(*archive); err == nil && info.IsDir() {
-			if !wish.Until.IsZero() {
-				return usage(errors.New("--until requires a backup: a data folder is always restored to its " +
-					"latest state"))
-			}
-			if old, from, err = readFolder(&s, *archive, cmd.ErrOrStderr()); err != nil {
-				return err
-			}
-		} else if *archive != "" {
-			if saved, err = restore(*archive, wish, cli.NewProgress(cmd.ErrOrStderr())); err != nil {
-				return err
-			}
-			old = saved.State
-		}
-		founded, err := createCluster(s, source, conf, old)
+		old, from, err := readOld(cmd, &s, *archive, wish)
 		if err != nil {
 			return err
 		}
 		if old != nil {
-			if err := printRestored(cmd, old, saved, from); err != nil {
-				return err
-			}
+			old.ConfirmAhead(trusted)
+			return restoreCluster(cmd, s, source, conf, old, from)
 		}
-		return printCreated(cmd, s, founded, conf != nil || old != nil)
+		founded, err := createCluster(s, source, conf, nil)
+		if err != nil {
+			return err
+		}
+		return printCreated(cmd, s, founded, conf != nil)
 	}
 	return cmd
+}
+
+// readOld returns the state in a backup or a data folder, and a description of its origin. The state is nil
+// if archive is empty.
+func readOld(cmd *cobra.Command, s *node.Settings, archive string, wish backup.RestoreOptions,
+) (*storage.State, string, error) {
+	if archive == "" {
+		return nil, "", nil
+	}
+	if info, err := os.Stat(archive); err == nil && info.IsDir() {
+		if !wish.Until.IsZero() {
+			return nil, "", usage(errors.New("--until requires a backup: a data folder is always restored to its " +
+				"latest state"))
+		}
+		return readFolder(s, archive, cmd.ErrOrStderr())
+	}
+	r, err := restore(archive, wish, cli.NewProgress(cmd.ErrOrStderr()))
+	if err != nil {
+		return nil, "", err
+	}
+	return r.State, fmt.Sprintf("the backup of %s, created by node %s of cluster %s: everything up to %s",
+		r.Created.Format(time.RFC3339), r.Node, r.Cluster, r.Reaches.UTC().Format(time.RFC3339)), nil
 }
 
 // restore opens a backup.

@@ -8,6 +8,7 @@
 //	program.go                                  the installed program: its checks before a restart
 //	log.go                                      the log of the process
 //	found.go await.go                           creating a cluster; waiting for the data folder
+//	withdrawn.go                                the list of what may have been withdrawn after a backup
 //	container.go                                the addresses of hosts in manifests
 //	rebuild.go                                  the commands that create a new cluster from this node's data
 //	nodefile.go settings.go yaml.go nearest.go  a node's local settings, from file, flags and environment

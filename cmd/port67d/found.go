@@ -16,7 +16,6 @@ import (
 	"port67/cluster"
 	"port67/cmd/port67d/node"
 	"port67/storage"
-	"port67/storage/backup"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -32,6 +31,26 @@ func createCluster(s node.Settings, source string, conf *config.Config, old *sto
 		return cluster.Revive(s.Data, node.Info(s, version(), nil), first, old)
 	}
 	return cluster.Found(s.Data, node.Info(s, version(), nil), first)
+}
+
+// restoreCluster is createCluster for a restored state, and prints the result. from describes the origin of
+// old.
+func restoreCluster(cmd *cobra.Command, s node.Settings, source string, conf *config.Config, old *storage.State,
+	from string,
+) error {
+	saved := storage.ViewOf(old).Accounts()
+	founded, err := createCluster(s, source, conf, old)
+	if err != nil {
+		return err
+	}
+	if err := printRestored(cmd, old, from); err != nil {
+		return err
+	}
+	withdrawn := describeWithdrawn(storage.ViewOf(old), &saved, "dhcpctl"+socketFlag(s))
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), withdrawn); err != nil {
+		return err
+	}
+	return printCreated(cmd, s, founded, true)
 }
 
 // authorOfInit returns the author that the configuration history shows for the first revision.
@@ -110,9 +129,8 @@ Next:
 	return err
 }
 
-// printRestored prints the source of a restored cluster, and the consequences for clients. The source is the
-// backup r, or the description from if r is nil.
-func printRestored(cmd *cobra.Command, s *storage.State, r *backup.Restored, from string) error {
+// printRestored prints the source of a restored cluster, and the consequences for clients.
+func printRestored(cmd *cobra.Command, s *storage.State, from string) error {
 	v := storage.ViewOf(s)
 	kept, certain := 0, 0
 	for l := range v.Leases(netip.Addr{}) {
@@ -122,10 +140,6 @@ func printRestored(cmd *cobra.Command, s *storage.State, r *backup.Restored, fro
 				certain++
 			}
 		}
-	}
-	if r != nil {
-		from = fmt.Sprintf("the backup of %s, created by node %s of cluster %s: everything up to %s",
-			r.Created.Format(time.RFC3339), r.Node, r.Cluster, r.Reaches.UTC().Format(time.RFC3339))
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), `Restored from %s.
 Make sure that no node of the old cluster is running or is ever started again.

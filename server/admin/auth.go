@@ -172,7 +172,11 @@ func (s *Server) identifyByToken(c api.Caller, header string) (api.Caller, error
 // token.
 func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byte) (api.Caller, error) {
 	var book access.Book
-	s.opt.Cluster.Read(func(v storage.View) { book = v.Accounts() })
+	var waiting access.Credentials
+	s.opt.Cluster.Read(func(v storage.View) {
+		book = v.Accounts()
+		waiting = v.WaitingCredentials()
+	})
 	t, ok := book.Token(hash)
 	a, _ := book.Account(t.Account)
 	if !ok && s.behind() {
@@ -197,6 +201,9 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 			Code: codes.Unauthenticated,
 			Text: what + ": unknown, revoked or expired: log in again, or get a new one",
 		}
+	}
+	if waiting.HasToken(&t) {
+		return c, accounts.ErrUnconfirmed(what)
 	}
 	return known, nil
 }

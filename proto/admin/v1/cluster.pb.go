@@ -4032,6 +4032,132 @@ func (x *ForgetOldNodesResponse) GetOldNodes() []string {
 	return nil
 }
 
+// ConfirmRestoreRequest needs credentials, labels or both.
+type ConfirmRestoreRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// credentials confirms the passwords, tokens and single sign-on of the restored administrators.
+	Credentials bool `protobuf:"varint,1,opt,name=credentials,proto3" json:"credentials,omitempty"`
+	// labels confirms the labels of all restored reservations, so that boot scripts may read them.
+	Labels        bool `protobuf:"varint,2,opt,name=labels,proto3" json:"labels,omitempty"`
+	ValidateOnly  bool `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmRestoreRequest) Reset() {
+	*x = ConfirmRestoreRequest{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmRestoreRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmRestoreRequest) ProtoMessage() {}
+
+func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmRestoreRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmRestoreRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *ConfirmRestoreRequest) GetCredentials() bool {
+	if x != nil {
+		return x.Credentials
+	}
+	return false
+}
+
+func (x *ConfirmRestoreRequest) GetLabels() bool {
+	if x != nil {
+		return x.Labels
+	}
+	return false
+}
+
+func (x *ConfirmRestoreRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type ConfirmRestoreResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// credentials describes the confirmed credentials, with one text for each account.
+	Credentials []string `protobuf:"bytes,1,rep,name=credentials,proto3" json:"credentials,omitempty"`
+	// machines names the first 20 reservations whose boot scripts are no longer withheld.
+	Machines []string `protobuf:"bytes,2,rep,name=machines,proto3" json:"machines,omitempty"`
+	// machine_count is the number of all such reservations.
+	MachineCount  uint32 `protobuf:"varint,3,opt,name=machine_count,json=machineCount,proto3" json:"machine_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmRestoreResponse) Reset() {
+	*x = ConfirmRestoreResponse{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmRestoreResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmRestoreResponse) ProtoMessage() {}
+
+func (x *ConfirmRestoreResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmRestoreResponse.ProtoReflect.Descriptor instead.
+func (*ConfirmRestoreResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *ConfirmRestoreResponse) GetCredentials() []string {
+	if x != nil {
+		return x.Credentials
+	}
+	return nil
+}
+
+func (x *ConfirmRestoreResponse) GetMachines() []string {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *ConfirmRestoreResponse) GetMachineCount() uint32 {
+	if x != nil {
+		return x.MachineCount
+	}
+	return 0
+}
+
 type FinalizeUpgradeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// level is the new feature level. 0 means the highest level that all members support. Requesting the
@@ -4044,7 +4170,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4056,7 +4182,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4069,7 +4195,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *FinalizeUpgradeRequest) GetLevel() uint32 {
@@ -4098,7 +4224,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4110,7 +4236,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4123,7 +4249,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *FinalizeUpgradeResponse) GetPreviousLevel() uint32 {
@@ -4155,7 +4281,7 @@ type ListProgramsRequest struct {
 
 func (x *ListProgramsRequest) Reset() {
 	*x = ListProgramsRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4167,7 +4293,7 @@ func (x *ListProgramsRequest) String() string {
 func (*ListProgramsRequest) ProtoMessage() {}
 
 func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4306,7 @@ func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsRequest.ProtoReflect.Descriptor instead.
 func (*ListProgramsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 type ListProgramsResponse struct {
@@ -4192,7 +4318,7 @@ type ListProgramsResponse struct {
 
 func (x *ListProgramsResponse) Reset() {
 	*x = ListProgramsResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4204,7 +4330,7 @@ func (x *ListProgramsResponse) String() string {
 func (*ListProgramsResponse) ProtoMessage() {}
 
 func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4217,7 +4343,7 @@ func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsResponse.ProtoReflect.Descriptor instead.
 func (*ListProgramsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListProgramsResponse) GetPrograms() []*Program {
@@ -4244,7 +4370,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4256,7 +4382,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4269,7 +4395,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Program) GetNodeId() string {
@@ -4317,7 +4443,7 @@ type RestartNodeRequest struct {
 
 func (x *RestartNodeRequest) Reset() {
 	*x = RestartNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[60]
+	mi := &file_admin_v1_cluster_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4329,7 +4455,7 @@ func (x *RestartNodeRequest) String() string {
 func (*RestartNodeRequest) ProtoMessage() {}
 
 func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[60]
+	mi := &file_admin_v1_cluster_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4342,7 +4468,7 @@ func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeRequest.ProtoReflect.Descriptor instead.
 func (*RestartNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{60}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RestartNodeRequest) GetNode() string {
@@ -4369,7 +4495,7 @@ type RestartNodeResponse struct {
 
 func (x *RestartNodeResponse) Reset() {
 	*x = RestartNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[61]
+	mi := &file_admin_v1_cluster_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4381,7 +4507,7 @@ func (x *RestartNodeResponse) String() string {
 func (*RestartNodeResponse) ProtoMessage() {}
 
 func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[61]
+	mi := &file_admin_v1_cluster_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4394,7 +4520,7 @@ func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeResponse.ProtoReflect.Descriptor instead.
 func (*RestartNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{61}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RestartNodeResponse) GetNode() *Node {
@@ -4438,7 +4564,7 @@ type BootFolder struct {
 
 func (x *BootFolder) Reset() {
 	*x = BootFolder{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[62]
+	mi := &file_admin_v1_cluster_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4450,7 +4576,7 @@ func (x *BootFolder) String() string {
 func (*BootFolder) ProtoMessage() {}
 
 func (x *BootFolder) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[62]
+	mi := &file_admin_v1_cluster_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4463,7 +4589,7 @@ func (x *BootFolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootFolder.ProtoReflect.Descriptor instead.
 func (*BootFolder) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{62}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *BootFolder) GetPath() string {
@@ -4558,7 +4684,7 @@ type BootRefusal struct {
 
 func (x *BootRefusal) Reset() {
 	*x = BootRefusal{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[63]
+	mi := &file_admin_v1_cluster_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4696,7 @@ func (x *BootRefusal) String() string {
 func (*BootRefusal) ProtoMessage() {}
 
 func (x *BootRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[63]
+	mi := &file_admin_v1_cluster_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4709,7 @@ func (x *BootRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootRefusal.ProtoReflect.Descriptor instead.
 func (*BootRefusal) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{63}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *BootRefusal) GetReason() string {
@@ -4916,7 +5042,15 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x15ForgetOldNodesRequest\x12#\n" +
 	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\"5\n" +
 	"\x16ForgetOldNodesResponse\x12\x1b\n" +
-	"\told_nodes\x18\x01 \x03(\tR\boldNodes\"S\n" +
+	"\told_nodes\x18\x01 \x03(\tR\boldNodes\"v\n" +
+	"\x15ConfirmRestoreRequest\x12 \n" +
+	"\vcredentials\x18\x01 \x01(\bR\vcredentials\x12\x16\n" +
+	"\x06labels\x18\x02 \x01(\bR\x06labels\x12#\n" +
+	"\rvalidate_only\x18\x03 \x01(\bR\fvalidateOnly\"{\n" +
+	"\x16ConfirmRestoreResponse\x12 \n" +
+	"\vcredentials\x18\x01 \x03(\tR\vcredentials\x12\x1a\n" +
+	"\bmachines\x18\x02 \x03(\tR\bmachines\x12#\n" +
+	"\rmachine_count\x18\x03 \x01(\rR\fmachineCount\"S\n" +
 	"\x16FinalizeUpgradeRequest\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"r\n" +
@@ -4974,7 +5108,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x18TROUBLE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18TROUBLE_KIND_NOT_SERVING\x10\x01\x12\x18\n" +
 	"\x14TROUBLE_KIND_LAGGING\x10\x02\x12\x1e\n" +
-	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\xf0\x12\n" +
+	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\xd3\x13\n" +
 	"\x0eClusterService\x12R\n" +
 	"\tGetStatus\x12!.port67.admin.v1.GetStatusRequest\x1a\".port67.admin.v1.GetStatusResponse\x12R\n" +
 	"\tListNodes\x12!.port67.admin.v1.ListNodesRequest\x1a\".port67.admin.v1.ListNodesResponse\x12L\n" +
@@ -4995,7 +5129,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x0fRetireAuthority\x12'.port67.admin.v1.RetireAuthorityRequest\x1a(.port67.admin.v1.RetireAuthorityResponse\x12X\n" +
 	"\vAdvanceTime\x12#.port67.admin.v1.AdvanceTimeRequest\x1a$.port67.admin.v1.AdvanceTimeResponse\x12X\n" +
 	"\vEndRecovery\x12#.port67.admin.v1.EndRecoveryRequest\x1a$.port67.admin.v1.EndRecoveryResponse\x12a\n" +
-	"\x0eForgetOldNodes\x12&.port67.admin.v1.ForgetOldNodesRequest\x1a'.port67.admin.v1.ForgetOldNodesResponse\x12d\n" +
+	"\x0eForgetOldNodes\x12&.port67.admin.v1.ForgetOldNodesRequest\x1a'.port67.admin.v1.ForgetOldNodesResponse\x12a\n" +
+	"\x0eConfirmRestore\x12&.port67.admin.v1.ConfirmRestoreRequest\x1a'.port67.admin.v1.ConfirmRestoreResponse\x12d\n" +
 	"\x0fFinalizeUpgrade\x12'.port67.admin.v1.FinalizeUpgradeRequest\x1a(.port67.admin.v1.FinalizeUpgradeResponse\x12[\n" +
 	"\fListPrograms\x12$.port67.admin.v1.ListProgramsRequest\x1a%.port67.admin.v1.ListProgramsResponse\x12X\n" +
 	"\vRestartNode\x12#.port67.admin.v1.RestartNodeRequest\x1a$.port67.admin.v1.RestartNodeResponse\x12[\n" +
@@ -5019,7 +5154,7 @@ func file_admin_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_admin_v1_cluster_proto_goTypes = []any{
 	(NodeRole)(0),                      // 0: port67.admin.v1.NodeRole
 	(TroubleKind)(0),                   // 1: port67.admin.v1.TroubleKind
@@ -5078,58 +5213,60 @@ var file_admin_v1_cluster_proto_goTypes = []any{
 	(*EndRecoveryResponse)(nil),        // 54: port67.admin.v1.EndRecoveryResponse
 	(*ForgetOldNodesRequest)(nil),      // 55: port67.admin.v1.ForgetOldNodesRequest
 	(*ForgetOldNodesResponse)(nil),     // 56: port67.admin.v1.ForgetOldNodesResponse
-	(*FinalizeUpgradeRequest)(nil),     // 57: port67.admin.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil),    // 58: port67.admin.v1.FinalizeUpgradeResponse
-	(*ListProgramsRequest)(nil),        // 59: port67.admin.v1.ListProgramsRequest
-	(*ListProgramsResponse)(nil),       // 60: port67.admin.v1.ListProgramsResponse
-	(*Program)(nil),                    // 61: port67.admin.v1.Program
-	(*RestartNodeRequest)(nil),         // 62: port67.admin.v1.RestartNodeRequest
-	(*RestartNodeResponse)(nil),        // 63: port67.admin.v1.RestartNodeResponse
-	(*BootFolder)(nil),                 // 64: port67.admin.v1.BootFolder
-	(*BootRefusal)(nil),                // 65: port67.admin.v1.BootRefusal
-	nil,                                // 66: port67.admin.v1.BootFolder.DigestsEntry
-	nil,                                // 67: port67.admin.v1.BootFolder.ContentsEntry
-	(*durationpb.Duration)(nil),        // 68: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 69: google.protobuf.Timestamp
-	(*ListAlarmsResponse)(nil),         // 70: port67.admin.v1.ListAlarmsResponse
-	(*GetActivityRequest)(nil),         // 71: port67.admin.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),        // 72: port67.admin.v1.GetActivityResponse
+	(*ConfirmRestoreRequest)(nil),      // 57: port67.admin.v1.ConfirmRestoreRequest
+	(*ConfirmRestoreResponse)(nil),     // 58: port67.admin.v1.ConfirmRestoreResponse
+	(*FinalizeUpgradeRequest)(nil),     // 59: port67.admin.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil),    // 60: port67.admin.v1.FinalizeUpgradeResponse
+	(*ListProgramsRequest)(nil),        // 61: port67.admin.v1.ListProgramsRequest
+	(*ListProgramsResponse)(nil),       // 62: port67.admin.v1.ListProgramsResponse
+	(*Program)(nil),                    // 63: port67.admin.v1.Program
+	(*RestartNodeRequest)(nil),         // 64: port67.admin.v1.RestartNodeRequest
+	(*RestartNodeResponse)(nil),        // 65: port67.admin.v1.RestartNodeResponse
+	(*BootFolder)(nil),                 // 66: port67.admin.v1.BootFolder
+	(*BootRefusal)(nil),                // 67: port67.admin.v1.BootRefusal
+	nil,                                // 68: port67.admin.v1.BootFolder.DigestsEntry
+	nil,                                // 69: port67.admin.v1.BootFolder.ContentsEntry
+	(*durationpb.Duration)(nil),        // 70: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 71: google.protobuf.Timestamp
+	(*ListAlarmsResponse)(nil),         // 72: port67.admin.v1.ListAlarmsResponse
+	(*GetActivityRequest)(nil),         // 73: port67.admin.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),        // 74: port67.admin.v1.GetActivityResponse
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
-	68, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
+	70, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
 	1,  // 2: port67.admin.v1.Node.trouble_kind:type_name -> port67.admin.v1.TroubleKind
 	2,  // 3: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
-	69, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
-	68, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
+	71, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
+	70, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
 	16, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
-	70, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
+	72, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
 	5,  // 8: port67.admin.v1.GetStatusResponse.devices:type_name -> port67.admin.v1.DeviceCounts
 	40, // 9: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
 	15, // 10: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
 	14, // 11: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
 	6,  // 12: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
 	6,  // 13: port67.admin.v1.GetStatusResponse.clean_stops:type_name -> port67.admin.v1.Loss
-	69, // 14: port67.admin.v1.GetStatusResponse.address_loss_time:type_name -> google.protobuf.Timestamp
+	71, // 14: port67.admin.v1.GetStatusResponse.address_loss_time:type_name -> google.protobuf.Timestamp
 	9,  // 15: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
-	68, // 16: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
-	69, // 17: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
-	68, // 18: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	70, // 16: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
+	71, // 17: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
+	70, // 18: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
 	2,  // 19: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
 	2,  // 20: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
 	23, // 21: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	69, // 22: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	69, // 23: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	69, // 24: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	71, // 22: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	71, // 23: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	71, // 24: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
 	40, // 25: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	68, // 26: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	69, // 27: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	70, // 26: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	71, // 27: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
 	15, // 28: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	69, // 29: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
+	71, // 29: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
 	16, // 30: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
 	16, // 31: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
-	64, // 32: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	69, // 33: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	66, // 32: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
+	71, // 33: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
 	28, // 34: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
 	28, // 35: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
 	28, // 36: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
@@ -5138,16 +5275,16 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	2,  // 39: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
 	2,  // 40: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
 	2,  // 41: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	68, // 42: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	69, // 43: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	68, // 44: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	61, // 45: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
+	70, // 42: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	71, // 43: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	70, // 44: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	63, // 45: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
 	2,  // 46: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	66, // 47: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	68, // 48: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
-	67, // 49: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
-	65, // 50: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
-	65, // 51: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
+	68, // 47: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	70, // 48: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
+	69, // 49: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
+	67, // 50: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
+	67, // 51: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
 	3,  // 52: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
 	17, // 53: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
 	19, // 54: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
@@ -5166,42 +5303,44 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	51, // 67: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
 	53, // 68: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
 	55, // 69: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
-	57, // 70: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	59, // 71: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	62, // 72: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	35, // 73: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	21, // 74: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	24, // 75: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	37, // 76: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	71, // 77: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 78: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	18, // 79: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	20, // 80: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	42, // 81: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	44, // 82: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	46, // 83: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	48, // 84: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	13, // 85: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	8,  // 86: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	11, // 87: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	50, // 88: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	27, // 89: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	30, // 90: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	32, // 91: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	34, // 92: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	52, // 93: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	54, // 94: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	56, // 95: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
-	58, // 96: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	60, // 97: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	63, // 98: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	36, // 99: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	22, // 100: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	25, // 101: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	38, // 102: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	72, // 103: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	78, // [78:104] is the sub-list for method output_type
-	52, // [52:78] is the sub-list for method input_type
+	57, // 70: port67.admin.v1.ClusterService.ConfirmRestore:input_type -> port67.admin.v1.ConfirmRestoreRequest
+	59, // 71: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	61, // 72: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	64, // 73: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	35, // 74: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	21, // 75: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	24, // 76: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	37, // 77: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	73, // 78: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 79: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	18, // 80: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	20, // 81: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	42, // 82: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	44, // 83: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	46, // 84: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	48, // 85: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	13, // 86: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	8,  // 87: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	11, // 88: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	50, // 89: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	27, // 90: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	30, // 91: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	32, // 92: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	34, // 93: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	52, // 94: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	54, // 95: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	56, // 96: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
+	58, // 97: port67.admin.v1.ClusterService.ConfirmRestore:output_type -> port67.admin.v1.ConfirmRestoreResponse
+	60, // 98: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	62, // 99: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	65, // 100: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	36, // 101: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	22, // 102: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	25, // 103: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	38, // 104: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	74, // 105: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	79, // [79:106] is the sub-list for method output_type
+	52, // [52:79] is the sub-list for method input_type
 	52, // [52:52] is the sub-list for extension type_name
 	52, // [52:52] is the sub-list for extension extendee
 	0,  // [0:52] is the sub-list for field type_name
@@ -5222,7 +5361,7 @@ func file_admin_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_cluster_proto_rawDesc), len(file_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   66,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -37,6 +37,7 @@ const (
 	ClusterService_AdvanceTime_FullMethodName        = "/port67.admin.v1.ClusterService/AdvanceTime"
 	ClusterService_EndRecovery_FullMethodName        = "/port67.admin.v1.ClusterService/EndRecovery"
 	ClusterService_ForgetOldNodes_FullMethodName     = "/port67.admin.v1.ClusterService/ForgetOldNodes"
+	ClusterService_ConfirmRestore_FullMethodName     = "/port67.admin.v1.ClusterService/ConfirmRestore"
 	ClusterService_FinalizeUpgrade_FullMethodName    = "/port67.admin.v1.ClusterService/FinalizeUpgrade"
 	ClusterService_ListPrograms_FullMethodName       = "/port67.admin.v1.ClusterService/ListPrograms"
 	ClusterService_RestartNode_FullMethodName        = "/port67.admin.v1.ClusterService/RestartNode"
@@ -98,6 +99,9 @@ type ClusterServiceClient interface {
 	// ForgetOldNodes ends the search for the nodes in GetStatusResponse.old_nodes. Call it only when their data
 	// is wiped. It is refused while one of them serves clients.
 	ForgetOldNodes(ctx context.Context, in *ForgetOldNodesRequest, opts ...grpc.CallOption) (*ForgetOldNodesResponse, error)
+	// ConfirmRestore releases what a restore has withheld, because it may have been withdrawn after the backup.
+	// Credentials can be confirmed only on the local socket.
+	ConfirmRestore(ctx context.Context, in *ConfirmRestoreRequest, opts ...grpc.CallOption) (*ConfirmRestoreResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
 	// support the new level. The level is raised only if all members support the new level, respond, and have
 	// the same state.
@@ -313,6 +317,16 @@ func (c *clusterServiceClient) ForgetOldNodes(ctx context.Context, in *ForgetOld
 	return out, nil
 }
 
+func (c *clusterServiceClient) ConfirmRestore(ctx context.Context, in *ConfirmRestoreRequest, opts ...grpc.CallOption) (*ConfirmRestoreResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConfirmRestoreResponse)
+	err := c.cc.Invoke(ctx, ClusterService_ConfirmRestore_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterServiceClient) FinalizeUpgrade(ctx context.Context, in *FinalizeUpgradeRequest, opts ...grpc.CallOption) (*FinalizeUpgradeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FinalizeUpgradeResponse)
@@ -444,6 +458,9 @@ type ClusterServiceServer interface {
 	// ForgetOldNodes ends the search for the nodes in GetStatusResponse.old_nodes. Call it only when their data
 	// is wiped. It is refused while one of them serves clients.
 	ForgetOldNodes(context.Context, *ForgetOldNodesRequest) (*ForgetOldNodesResponse, error)
+	// ConfirmRestore releases what a restore has withheld, because it may have been withdrawn after the backup.
+	// Credentials can be confirmed only on the local socket.
+	ConfirmRestore(context.Context, *ConfirmRestoreRequest) (*ConfirmRestoreResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
 	// support the new level. The level is raised only if all members support the new level, respond, and have
 	// the same state.
@@ -532,6 +549,9 @@ func (UnimplementedClusterServiceServer) EndRecovery(context.Context, *EndRecove
 }
 func (UnimplementedClusterServiceServer) ForgetOldNodes(context.Context, *ForgetOldNodesRequest) (*ForgetOldNodesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ForgetOldNodes not implemented")
+}
+func (UnimplementedClusterServiceServer) ConfirmRestore(context.Context, *ConfirmRestoreRequest) (*ConfirmRestoreResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ConfirmRestore not implemented")
 }
 func (UnimplementedClusterServiceServer) FinalizeUpgrade(context.Context, *FinalizeUpgradeRequest) (*FinalizeUpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FinalizeUpgrade not implemented")
@@ -902,6 +922,24 @@ func _ClusterService_ForgetOldNodes_Handler(srv interface{}, ctx context.Context
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_ConfirmRestore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ConfirmRestoreRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).ConfirmRestore(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_ConfirmRestore_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).ConfirmRestore(ctx, req.(*ConfirmRestoreRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ClusterService_FinalizeUpgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(FinalizeUpgradeRequest)
 	if err := dec(in); err != nil {
@@ -1124,6 +1162,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ForgetOldNodes",
 			Handler:    _ClusterService_ForgetOldNodes_Handler,
+		},
+		{
+			MethodName: "ConfirmRestore",
+			Handler:    _ClusterService_ConfirmRestore_Handler,
 		},
 		{
 			MethodName: "FinalizeUpgrade",

@@ -134,6 +134,7 @@ type Command struct {
 	//	*Command_BeginRecovery
 	//	*Command_ForgetOldMembers
 	//	*Command_EndWaits
+	//	*Command_ConfirmRestore
 	//	*Command_NoteSource
 	//	*Command_PauseSource
 	//	*Command_PutSourceKey
@@ -584,6 +585,15 @@ func (x *Command) GetEndWaits() *EndWaits {
 	return nil
 }
 
+func (x *Command) GetConfirmRestore() *ConfirmRestore {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ConfirmRestore); ok {
+			return x.ConfirmRestore
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetNoteSource() *NoteSource {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_NoteSource); ok {
@@ -795,6 +805,10 @@ type Command_EndWaits struct {
 	EndWaits *EndWaits `protobuf:"bytes,50,opt,name=end_waits,json=endWaits,proto3,oneof"`
 }
 
+type Command_ConfirmRestore struct {
+	ConfirmRestore *ConfirmRestore `protobuf:"bytes,60,opt,name=confirm_restore,json=confirmRestore,proto3,oneof"`
+}
+
 type Command_NoteSource struct {
 	NoteSource *NoteSource `protobuf:"bytes,180,opt,name=note_source,json=noteSource,proto3,oneof"`
 }
@@ -896,6 +910,8 @@ func (*Command_BeginRecovery) isCommand_Kind() {}
 func (*Command_ForgetOldMembers) isCommand_Kind() {}
 
 func (*Command_EndWaits) isCommand_Kind() {}
+
+func (*Command_ConfirmRestore) isCommand_Kind() {}
 
 func (*Command_NoteSource) isCommand_Kind() {}
 
@@ -2183,6 +2199,58 @@ func (*ForgetOldMembers) Descriptor() ([]byte, []int) {
 	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
 }
 
+type ConfirmRestore struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Credentials   bool                   `protobuf:"varint,1,opt,name=credentials,proto3" json:"credentials,omitempty"`
+	Labels        bool                   `protobuf:"varint,2,opt,name=labels,proto3" json:"labels,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmRestore) Reset() {
+	*x = ConfirmRestore{}
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmRestore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmRestore) ProtoMessage() {}
+
+func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmRestore.ProtoReflect.Descriptor instead.
+func (*ConfirmRestore) Descriptor() ([]byte, []int) {
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ConfirmRestore) GetCredentials() bool {
+	if x != nil {
+		return x.Credentials
+	}
+	return false
+}
+
+func (x *ConfirmRestore) GetLabels() bool {
+	if x != nil {
+		return x.Labels
+	}
+	return false
+}
+
 type EndWaits struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Through       uint64                 `protobuf:"varint,1,opt,name=through,proto3" json:"through,omitempty"`
@@ -2192,7 +2260,7 @@ type EndWaits struct {
 
 func (x *EndWaits) Reset() {
 	*x = EndWaits{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2204,7 +2272,7 @@ func (x *EndWaits) String() string {
 func (*EndWaits) ProtoMessage() {}
 
 func (x *EndWaits) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2217,7 +2285,7 @@ func (x *EndWaits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndWaits.ProtoReflect.Descriptor instead.
 func (*EndWaits) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *EndWaits) GetThrough() uint64 {
@@ -2240,7 +2308,7 @@ type SetBuckets struct {
 
 func (x *SetBuckets) Reset() {
 	*x = SetBuckets{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2252,7 +2320,7 @@ func (x *SetBuckets) String() string {
 func (*SetBuckets) ProtoMessage() {}
 
 func (x *SetBuckets) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2265,7 +2333,7 @@ func (x *SetBuckets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBuckets.ProtoReflect.Descriptor instead.
 func (*SetBuckets) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetBuckets) GetEpoch() uint64 {
@@ -2301,7 +2369,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +2381,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2394,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Found) GetClusterId() []byte {
@@ -2366,7 +2434,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2378,7 +2446,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2391,7 +2459,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -2411,7 +2479,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2423,7 +2491,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2436,7 +2504,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemoveNode) GetId() []byte {
@@ -2463,7 +2531,7 @@ type ReplaceNode struct {
 
 func (x *ReplaceNode) Reset() {
 	*x = ReplaceNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2475,7 +2543,7 @@ func (x *ReplaceNode) String() string {
 func (*ReplaceNode) ProtoMessage() {}
 
 func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2488,7 +2556,7 @@ func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceNode.ProtoReflect.Descriptor instead.
 func (*ReplaceNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReplaceNode) GetOld() []byte {
@@ -2514,7 +2582,7 @@ type Conclude struct {
 
 func (x *Conclude) Reset() {
 	*x = Conclude{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2594,7 @@ func (x *Conclude) String() string {
 func (*Conclude) ProtoMessage() {}
 
 func (x *Conclude) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2607,7 @@ func (x *Conclude) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conclude.ProtoReflect.Descriptor instead.
 func (*Conclude) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Conclude) GetFailed() bool {
@@ -2561,7 +2629,7 @@ type ChangeAuthority struct {
 
 func (x *ChangeAuthority) Reset() {
 	*x = ChangeAuthority{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2641,7 @@ func (x *ChangeAuthority) String() string {
 func (*ChangeAuthority) ProtoMessage() {}
 
 func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2654,7 @@ func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAuthority.ProtoReflect.Descriptor instead.
 func (*ChangeAuthority) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ChangeAuthority) GetStep() uint32 {
@@ -2628,7 +2696,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2640,7 +2708,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2653,7 +2721,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DrainNode) GetId() []byte {
@@ -2687,7 +2755,7 @@ type AddToken struct {
 
 func (x *AddToken) Reset() {
 	*x = AddToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2699,7 +2767,7 @@ func (x *AddToken) String() string {
 func (*AddToken) ProtoMessage() {}
 
 func (x *AddToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2780,7 @@ func (x *AddToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddToken.ProtoReflect.Descriptor instead.
 func (*AddToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AddToken) GetHash() []byte {
@@ -2739,7 +2807,7 @@ type UseToken struct {
 
 func (x *UseToken) Reset() {
 	*x = UseToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2751,7 +2819,7 @@ func (x *UseToken) String() string {
 func (*UseToken) ProtoMessage() {}
 
 func (x *UseToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2764,7 +2832,7 @@ func (x *UseToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseToken.ProtoReflect.Descriptor instead.
 func (*UseToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *UseToken) GetHash() []byte {
@@ -2790,7 +2858,7 @@ type SetLevel struct {
 
 func (x *SetLevel) Reset() {
 	*x = SetLevel{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +2870,7 @@ func (x *SetLevel) String() string {
 func (*SetLevel) ProtoMessage() {}
 
 func (x *SetLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +2883,7 @@ func (x *SetLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLevel.ProtoReflect.Descriptor instead.
 func (*SetLevel) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SetLevel) GetLevel() uint32 {
@@ -2837,7 +2905,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +2917,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2862,7 +2930,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Checkpoint) GetIndex() uint64 {
@@ -2901,7 +2969,7 @@ type PutAccount struct {
 
 func (x *PutAccount) Reset() {
 	*x = PutAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2913,7 +2981,7 @@ func (x *PutAccount) String() string {
 func (*PutAccount) ProtoMessage() {}
 
 func (x *PutAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2926,7 +2994,7 @@ func (x *PutAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAccount.ProtoReflect.Descriptor instead.
 func (*PutAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PutAccount) GetExpected() uint64 {
@@ -2988,7 +3056,7 @@ type Prefix struct {
 
 func (x *Prefix) Reset() {
 	*x = Prefix{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3000,7 +3068,7 @@ func (x *Prefix) String() string {
 func (*Prefix) ProtoMessage() {}
 
 func (x *Prefix) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3013,7 +3081,7 @@ func (x *Prefix) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prefix.ProtoReflect.Descriptor instead.
 func (*Prefix) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Prefix) GetAddr() []byte {
@@ -3039,7 +3107,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3051,7 +3119,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3064,7 +3132,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DeleteAccount) GetName() []byte {
@@ -3090,7 +3158,7 @@ type AddAPIToken struct {
 
 func (x *AddAPIToken) Reset() {
 	*x = AddAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3102,7 +3170,7 @@ func (x *AddAPIToken) String() string {
 func (*AddAPIToken) ProtoMessage() {}
 
 func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3115,7 +3183,7 @@ func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAPIToken.ProtoReflect.Descriptor instead.
 func (*AddAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddAPIToken) GetHash() []byte {
@@ -3183,7 +3251,7 @@ type RevokeAPIToken struct {
 
 func (x *RevokeAPIToken) Reset() {
 	*x = RevokeAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3195,7 +3263,7 @@ func (x *RevokeAPIToken) String() string {
 func (*RevokeAPIToken) ProtoMessage() {}
 
 func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3208,7 +3276,7 @@ func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAPIToken.ProtoReflect.Descriptor instead.
 func (*RevokeAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RevokeAPIToken) GetHash() []byte {
@@ -3235,7 +3303,7 @@ type Audited struct {
 
 func (x *Audited) Reset() {
 	*x = Audited{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3247,7 +3315,7 @@ func (x *Audited) String() string {
 func (*Audited) ProtoMessage() {}
 
 func (x *Audited) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3260,7 +3328,7 @@ func (x *Audited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Audited.ProtoReflect.Descriptor instead.
 func (*Audited) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Audited) GetAuthor() []byte {
@@ -3336,7 +3404,7 @@ type LeadZones struct {
 
 func (x *LeadZones) Reset() {
 	*x = LeadZones{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3348,7 +3416,7 @@ func (x *LeadZones) String() string {
 func (*LeadZones) ProtoMessage() {}
 
 func (x *LeadZones) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3361,7 +3429,7 @@ func (x *LeadZones) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadZones.ProtoReflect.Descriptor instead.
 func (*LeadZones) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LeadZones) GetNode() []byte {
@@ -3382,7 +3450,7 @@ type NoteRecords struct {
 
 func (x *NoteRecords) Reset() {
 	*x = NoteRecords{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3462,7 @@ func (x *NoteRecords) String() string {
 func (*NoteRecords) ProtoMessage() {}
 
 func (x *NoteRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3475,7 @@ func (x *NoteRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRecords.ProtoReflect.Descriptor instead.
 func (*NoteRecords) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *NoteRecords) GetTerm() uint64 {
@@ -3446,7 +3514,7 @@ type ZoneRecord struct {
 
 func (x *ZoneRecord) Reset() {
 	*x = ZoneRecord{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3458,7 +3526,7 @@ func (x *ZoneRecord) String() string {
 func (*ZoneRecord) ProtoMessage() {}
 
 func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3471,7 +3539,7 @@ func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneRecord.ProtoReflect.Descriptor instead.
 func (*ZoneRecord) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ZoneRecord) GetAddr() []byte {
@@ -3534,7 +3602,7 @@ type ZoneTrouble struct {
 
 func (x *ZoneTrouble) Reset() {
 	*x = ZoneTrouble{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3546,7 +3614,7 @@ func (x *ZoneTrouble) String() string {
 func (*ZoneTrouble) ProtoMessage() {}
 
 func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3559,7 +3627,7 @@ func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneTrouble.ProtoReflect.Descriptor instead.
 func (*ZoneTrouble) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ZoneTrouble) GetZone() []byte {
@@ -3596,7 +3664,7 @@ type PutZoneKey struct {
 
 func (x *PutZoneKey) Reset() {
 	*x = PutZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3608,7 +3676,7 @@ func (x *PutZoneKey) String() string {
 func (*PutZoneKey) ProtoMessage() {}
 
 func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3621,7 +3689,7 @@ func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutZoneKey.ProtoReflect.Descriptor instead.
 func (*PutZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PutZoneKey) GetName() []byte {
@@ -3668,7 +3736,7 @@ type DeleteZoneKey struct {
 
 func (x *DeleteZoneKey) Reset() {
 	*x = DeleteZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3680,7 +3748,7 @@ func (x *DeleteZoneKey) String() string {
 func (*DeleteZoneKey) ProtoMessage() {}
 
 func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3693,7 +3761,7 @@ func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteZoneKey.ProtoReflect.Descriptor instead.
 func (*DeleteZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *DeleteZoneKey) GetName() []byte {
@@ -3712,7 +3780,7 @@ type RetryNames struct {
 
 func (x *RetryNames) Reset() {
 	*x = RetryNames{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3724,7 +3792,7 @@ func (x *RetryNames) String() string {
 func (*RetryNames) ProtoMessage() {}
 
 func (x *RetryNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3737,7 +3805,7 @@ func (x *RetryNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNames.ProtoReflect.Descriptor instead.
 func (*RetryNames) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RetryNames) GetName() []byte {
@@ -3759,7 +3827,7 @@ type ChangeReservations struct {
 
 func (x *ChangeReservations) Reset() {
 	*x = ChangeReservations{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3771,7 +3839,7 @@ func (x *ChangeReservations) String() string {
 func (*ChangeReservations) ProtoMessage() {}
 
 func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3784,7 +3852,7 @@ func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeReservations.ProtoReflect.Descriptor instead.
 func (*ChangeReservations) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ChangeReservations) GetChanges() []*ReservationChange {
@@ -3813,7 +3881,7 @@ type ReservationChange struct {
 
 func (x *ReservationChange) Reset() {
 	*x = ReservationChange{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3825,7 +3893,7 @@ func (x *ReservationChange) String() string {
 func (*ReservationChange) ProtoMessage() {}
 
 func (x *ReservationChange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3838,7 +3906,7 @@ func (x *ReservationChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationChange.ProtoReflect.Descriptor instead.
 func (*ReservationChange) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReservationChange) GetRecord() []byte {
@@ -3887,7 +3955,7 @@ type NoteSource struct {
 
 func (x *NoteSource) Reset() {
 	*x = NoteSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +3967,7 @@ func (x *NoteSource) String() string {
 func (*NoteSource) ProtoMessage() {}
 
 func (x *NoteSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +3980,7 @@ func (x *NoteSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteSource.ProtoReflect.Descriptor instead.
 func (*NoteSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *NoteSource) GetName() []byte {
@@ -3988,7 +4056,7 @@ type PauseSource struct {
 
 func (x *PauseSource) Reset() {
 	*x = PauseSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4000,7 +4068,7 @@ func (x *PauseSource) String() string {
 func (*PauseSource) ProtoMessage() {}
 
 func (x *PauseSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4013,7 +4081,7 @@ func (x *PauseSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSource.ProtoReflect.Descriptor instead.
 func (*PauseSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *PauseSource) GetName() []byte {
@@ -4042,7 +4110,7 @@ type PutSourceKey struct {
 
 func (x *PutSourceKey) Reset() {
 	*x = PutSourceKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4054,7 +4122,7 @@ func (x *PutSourceKey) String() string {
 func (*PutSourceKey) ProtoMessage() {}
 
 func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4067,7 +4135,7 @@ func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSourceKey.ProtoReflect.Descriptor instead.
 func (*PutSourceKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PutSourceKey) GetName() []byte {
@@ -4108,7 +4176,7 @@ type NoteReceivers struct {
 
 func (x *NoteReceivers) Reset() {
 	*x = NoteReceivers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4120,7 +4188,7 @@ func (x *NoteReceivers) String() string {
 func (*NoteReceivers) ProtoMessage() {}
 
 func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4133,7 +4201,7 @@ func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteReceivers.ProtoReflect.Descriptor instead.
 func (*NoteReceivers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *NoteReceivers) GetReceivers() []*Receiver {
@@ -4161,7 +4229,7 @@ type Receiver struct {
 
 func (x *Receiver) Reset() {
 	*x = Receiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4241,7 @@ func (x *Receiver) String() string {
 func (*Receiver) ProtoMessage() {}
 
 func (x *Receiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4254,7 @@ func (x *Receiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receiver.ProtoReflect.Descriptor instead.
 func (*Receiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Receiver) GetName() []byte {
@@ -4269,7 +4337,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4281,7 +4349,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4294,7 +4362,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Alarm) GetSubject() []byte {
@@ -4323,7 +4391,7 @@ type PutReceiverKey struct {
 
 func (x *PutReceiverKey) Reset() {
 	*x = PutReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4335,7 +4403,7 @@ func (x *PutReceiverKey) String() string {
 func (*PutReceiverKey) ProtoMessage() {}
 
 func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +4416,7 @@ func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceiverKey.ProtoReflect.Descriptor instead.
 func (*PutReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PutReceiverKey) GetReceiver() []byte {
@@ -4388,7 +4456,7 @@ type DeleteReceiverKey struct {
 
 func (x *DeleteReceiverKey) Reset() {
 	*x = DeleteReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4468,7 @@ func (x *DeleteReceiverKey) String() string {
 func (*DeleteReceiverKey) ProtoMessage() {}
 
 func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4481,7 @@ func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReceiverKey.ProtoReflect.Descriptor instead.
 func (*DeleteReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DeleteReceiverKey) GetReceiver() []byte {
@@ -4432,7 +4500,7 @@ type ResumeReceiver struct {
 
 func (x *ResumeReceiver) Reset() {
 	*x = ResumeReceiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4444,7 +4512,7 @@ func (x *ResumeReceiver) String() string {
 func (*ResumeReceiver) ProtoMessage() {}
 
 func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4457,7 +4525,7 @@ func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReceiver.ProtoReflect.Descriptor instead.
 func (*ResumeReceiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ResumeReceiver) GetReceiver() []byte {
@@ -4478,7 +4546,7 @@ type Joint struct {
 
 func (x *Joint) Reset() {
 	*x = Joint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4490,7 +4558,7 @@ func (x *Joint) String() string {
 func (*Joint) ProtoMessage() {}
 
 func (x *Joint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4503,7 +4571,7 @@ func (x *Joint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Joint.ProtoReflect.Descriptor instead.
 func (*Joint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Joint) GetCommands() []*Command {
@@ -4535,7 +4603,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4547,7 +4615,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4560,7 +4628,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Node) GetId() []byte {
@@ -4680,7 +4748,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4692,7 +4760,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4705,7 +4773,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Result) GetRefusal() uint32 {
@@ -4781,7 +4849,7 @@ type ReservationResult struct {
 
 func (x *ReservationResult) Reset() {
 	*x = ReservationResult{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4793,7 +4861,7 @@ func (x *ReservationResult) String() string {
 func (*ReservationResult) ProtoMessage() {}
 
 func (x *ReservationResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4806,7 +4874,7 @@ func (x *ReservationResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationResult.ProtoReflect.Descriptor instead.
 func (*ReservationResult) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReservationResult) GetNumber() uint64 {
@@ -4860,7 +4928,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4872,7 +4940,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4885,7 +4953,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Lease) GetAddr() []byte {
@@ -5098,7 +5166,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x18raftlog/v1/raftlog.proto\x12\x11port67.raftlog.v1\"O\n" +
 	"\x05Entry\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
-	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xff\x18\n" +
+	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xcd\x19\n" +
 	"\aCommand\x120\n" +
 	"\x05offer\x18\x01 \x01(\v2\x18.port67.raftlog.v1.OfferH\x00R\x05offer\x12-\n" +
 	"\x04bind\x18\x02 \x01(\v2\x17.port67.raftlog.v1.BindH\x00R\x04bind\x123\n" +
@@ -5156,7 +5224,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x10change_authority\x18/ \x01(\v2\".port67.raftlog.v1.ChangeAuthorityH\x00R\x0fchangeAuthority\x12I\n" +
 	"\x0ebegin_recovery\x180 \x01(\v2 .port67.raftlog.v1.BeginRecoveryH\x00R\rbeginRecovery\x12S\n" +
 	"\x12forget_old_members\x181 \x01(\v2#.port67.raftlog.v1.ForgetOldMembersH\x00R\x10forgetOldMembers\x12:\n" +
-	"\tend_waits\x182 \x01(\v2\x1b.port67.raftlog.v1.EndWaitsH\x00R\bendWaits\x12A\n" +
+	"\tend_waits\x182 \x01(\v2\x1b.port67.raftlog.v1.EndWaitsH\x00R\bendWaits\x12L\n" +
+	"\x0fconfirm_restore\x18< \x01(\v2!.port67.raftlog.v1.ConfirmRestoreH\x00R\x0econfirmRestore\x12A\n" +
 	"\vnote_source\x18\xb4\x01 \x01(\v2\x1d.port67.raftlog.v1.NoteSourceH\x00R\n" +
 	"noteSource\x12D\n" +
 	"\fpause_source\x18\xb5\x01 \x01(\v2\x1e.port67.raftlog.v1.PauseSourceH\x00R\vpauseSource\x12H\n" +
@@ -5273,7 +5342,10 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05since\x18\x02 \x01(\x03R\x05since\x12\x12\n" +
 	"\x04wall\x18\x03 \x01(\x03R\x04wall\"\x12\n" +
-	"\x10ForgetOldMembers\"$\n" +
+	"\x10ForgetOldMembers\"J\n" +
+	"\x0eConfirmRestore\x12 \n" +
+	"\vcredentials\x18\x01 \x01(\bR\vcredentials\x12\x16\n" +
+	"\x06labels\x18\x02 \x01(\bR\x06labels\"$\n" +
 	"\bEndWaits\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\"P\n" +
 	"\n" +
@@ -5521,7 +5593,7 @@ func file_raftlog_v1_raftlog_proto_rawDescGZIP() []byte {
 	return file_raftlog_v1_raftlog_proto_rawDescData
 }
 
-var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Entry)(nil),              // 0: port67.raftlog.v1.Entry
 	(*Command)(nil),            // 1: port67.raftlog.v1.Command
@@ -5542,48 +5614,49 @@ var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*EndRecovery)(nil),        // 16: port67.raftlog.v1.EndRecovery
 	(*BeginRecovery)(nil),      // 17: port67.raftlog.v1.BeginRecovery
 	(*ForgetOldMembers)(nil),   // 18: port67.raftlog.v1.ForgetOldMembers
-	(*EndWaits)(nil),           // 19: port67.raftlog.v1.EndWaits
-	(*SetBuckets)(nil),         // 20: port67.raftlog.v1.SetBuckets
-	(*Found)(nil),              // 21: port67.raftlog.v1.Found
-	(*PutNode)(nil),            // 22: port67.raftlog.v1.PutNode
-	(*RemoveNode)(nil),         // 23: port67.raftlog.v1.RemoveNode
-	(*ReplaceNode)(nil),        // 24: port67.raftlog.v1.ReplaceNode
-	(*Conclude)(nil),           // 25: port67.raftlog.v1.Conclude
-	(*ChangeAuthority)(nil),    // 26: port67.raftlog.v1.ChangeAuthority
-	(*DrainNode)(nil),          // 27: port67.raftlog.v1.DrainNode
-	(*AddToken)(nil),           // 28: port67.raftlog.v1.AddToken
-	(*UseToken)(nil),           // 29: port67.raftlog.v1.UseToken
-	(*SetLevel)(nil),           // 30: port67.raftlog.v1.SetLevel
-	(*Checkpoint)(nil),         // 31: port67.raftlog.v1.Checkpoint
-	(*PutAccount)(nil),         // 32: port67.raftlog.v1.PutAccount
-	(*Prefix)(nil),             // 33: port67.raftlog.v1.Prefix
-	(*DeleteAccount)(nil),      // 34: port67.raftlog.v1.DeleteAccount
-	(*AddAPIToken)(nil),        // 35: port67.raftlog.v1.AddAPIToken
-	(*RevokeAPIToken)(nil),     // 36: port67.raftlog.v1.RevokeAPIToken
-	(*Audited)(nil),            // 37: port67.raftlog.v1.Audited
-	(*LeadZones)(nil),          // 38: port67.raftlog.v1.LeadZones
-	(*NoteRecords)(nil),        // 39: port67.raftlog.v1.NoteRecords
-	(*ZoneRecord)(nil),         // 40: port67.raftlog.v1.ZoneRecord
-	(*ZoneTrouble)(nil),        // 41: port67.raftlog.v1.ZoneTrouble
-	(*PutZoneKey)(nil),         // 42: port67.raftlog.v1.PutZoneKey
-	(*DeleteZoneKey)(nil),      // 43: port67.raftlog.v1.DeleteZoneKey
-	(*RetryNames)(nil),         // 44: port67.raftlog.v1.RetryNames
-	(*ChangeReservations)(nil), // 45: port67.raftlog.v1.ChangeReservations
-	(*ReservationChange)(nil),  // 46: port67.raftlog.v1.ReservationChange
-	(*NoteSource)(nil),         // 47: port67.raftlog.v1.NoteSource
-	(*PauseSource)(nil),        // 48: port67.raftlog.v1.PauseSource
-	(*PutSourceKey)(nil),       // 49: port67.raftlog.v1.PutSourceKey
-	(*NoteReceivers)(nil),      // 50: port67.raftlog.v1.NoteReceivers
-	(*Receiver)(nil),           // 51: port67.raftlog.v1.Receiver
-	(*Alarm)(nil),              // 52: port67.raftlog.v1.Alarm
-	(*PutReceiverKey)(nil),     // 53: port67.raftlog.v1.PutReceiverKey
-	(*DeleteReceiverKey)(nil),  // 54: port67.raftlog.v1.DeleteReceiverKey
-	(*ResumeReceiver)(nil),     // 55: port67.raftlog.v1.ResumeReceiver
-	(*Joint)(nil),              // 56: port67.raftlog.v1.Joint
-	(*Node)(nil),               // 57: port67.raftlog.v1.Node
-	(*Result)(nil),             // 58: port67.raftlog.v1.Result
-	(*ReservationResult)(nil),  // 59: port67.raftlog.v1.ReservationResult
-	(*Lease)(nil),              // 60: port67.raftlog.v1.Lease
+	(*ConfirmRestore)(nil),     // 19: port67.raftlog.v1.ConfirmRestore
+	(*EndWaits)(nil),           // 20: port67.raftlog.v1.EndWaits
+	(*SetBuckets)(nil),         // 21: port67.raftlog.v1.SetBuckets
+	(*Found)(nil),              // 22: port67.raftlog.v1.Found
+	(*PutNode)(nil),            // 23: port67.raftlog.v1.PutNode
+	(*RemoveNode)(nil),         // 24: port67.raftlog.v1.RemoveNode
+	(*ReplaceNode)(nil),        // 25: port67.raftlog.v1.ReplaceNode
+	(*Conclude)(nil),           // 26: port67.raftlog.v1.Conclude
+	(*ChangeAuthority)(nil),    // 27: port67.raftlog.v1.ChangeAuthority
+	(*DrainNode)(nil),          // 28: port67.raftlog.v1.DrainNode
+	(*AddToken)(nil),           // 29: port67.raftlog.v1.AddToken
+	(*UseToken)(nil),           // 30: port67.raftlog.v1.UseToken
+	(*SetLevel)(nil),           // 31: port67.raftlog.v1.SetLevel
+	(*Checkpoint)(nil),         // 32: port67.raftlog.v1.Checkpoint
+	(*PutAccount)(nil),         // 33: port67.raftlog.v1.PutAccount
+	(*Prefix)(nil),             // 34: port67.raftlog.v1.Prefix
+	(*DeleteAccount)(nil),      // 35: port67.raftlog.v1.DeleteAccount
+	(*AddAPIToken)(nil),        // 36: port67.raftlog.v1.AddAPIToken
+	(*RevokeAPIToken)(nil),     // 37: port67.raftlog.v1.RevokeAPIToken
+	(*Audited)(nil),            // 38: port67.raftlog.v1.Audited
+	(*LeadZones)(nil),          // 39: port67.raftlog.v1.LeadZones
+	(*NoteRecords)(nil),        // 40: port67.raftlog.v1.NoteRecords
+	(*ZoneRecord)(nil),         // 41: port67.raftlog.v1.ZoneRecord
+	(*ZoneTrouble)(nil),        // 42: port67.raftlog.v1.ZoneTrouble
+	(*PutZoneKey)(nil),         // 43: port67.raftlog.v1.PutZoneKey
+	(*DeleteZoneKey)(nil),      // 44: port67.raftlog.v1.DeleteZoneKey
+	(*RetryNames)(nil),         // 45: port67.raftlog.v1.RetryNames
+	(*ChangeReservations)(nil), // 46: port67.raftlog.v1.ChangeReservations
+	(*ReservationChange)(nil),  // 47: port67.raftlog.v1.ReservationChange
+	(*NoteSource)(nil),         // 48: port67.raftlog.v1.NoteSource
+	(*PauseSource)(nil),        // 49: port67.raftlog.v1.PauseSource
+	(*PutSourceKey)(nil),       // 50: port67.raftlog.v1.PutSourceKey
+	(*NoteReceivers)(nil),      // 51: port67.raftlog.v1.NoteReceivers
+	(*Receiver)(nil),           // 52: port67.raftlog.v1.Receiver
+	(*Alarm)(nil),              // 53: port67.raftlog.v1.Alarm
+	(*PutReceiverKey)(nil),     // 54: port67.raftlog.v1.PutReceiverKey
+	(*DeleteReceiverKey)(nil),  // 55: port67.raftlog.v1.DeleteReceiverKey
+	(*ResumeReceiver)(nil),     // 56: port67.raftlog.v1.ResumeReceiver
+	(*Joint)(nil),              // 57: port67.raftlog.v1.Joint
+	(*Node)(nil),               // 58: port67.raftlog.v1.Node
+	(*Result)(nil),             // 59: port67.raftlog.v1.Result
+	(*ReservationResult)(nil),  // 60: port67.raftlog.v1.ReservationResult
+	(*Lease)(nil),              // 61: port67.raftlog.v1.Lease
 }
 var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	1,  // 0: port67.raftlog.v1.Entry.commands:type_name -> port67.raftlog.v1.Command
@@ -5598,66 +5671,67 @@ var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	12, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
 	14, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
 	15, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
-	20, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
-	21, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
-	22, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
-	23, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
-	27, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
-	28, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
-	29, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
-	30, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
-	31, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
-	24, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
+	21, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
+	22, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
+	23, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
+	24, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
+	28, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
+	29, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
+	30, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
+	31, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
+	32, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
+	25, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
 	13, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
 	8,  // 23: port67.raftlog.v1.Command.conflict:type_name -> port67.raftlog.v1.Conflict
 	16, // 24: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
-	32, // 25: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
-	34, // 26: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
-	35, // 27: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
-	36, // 28: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
-	37, // 29: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
-	56, // 30: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
-	38, // 31: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
-	39, // 32: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
-	42, // 33: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
-	43, // 34: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
-	44, // 35: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
-	45, // 36: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
-	50, // 37: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
-	53, // 38: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
-	54, // 39: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
-	55, // 40: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
-	25, // 41: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
-	26, // 42: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
+	33, // 25: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
+	35, // 26: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
+	36, // 27: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
+	37, // 28: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
+	38, // 29: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
+	57, // 30: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
+	39, // 31: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
+	40, // 32: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
+	43, // 33: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
+	44, // 34: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
+	45, // 35: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
+	46, // 36: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
+	51, // 37: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
+	54, // 38: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
+	55, // 39: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
+	56, // 40: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
+	26, // 41: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
+	27, // 42: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
 	17, // 43: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
 	18, // 44: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
-	19, // 45: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
-	47, // 46: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
-	48, // 47: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
-	49, // 48: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
-	2,  // 49: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
-	2,  // 50: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
-	2,  // 51: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
-	57, // 52: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
-	57, // 53: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
-	57, // 54: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
-	57, // 55: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
-	33, // 56: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
-	1,  // 57: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
-	40, // 58: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
-	41, // 59: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
-	46, // 60: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
-	51, // 61: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
-	52, // 62: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
-	1,  // 63: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
-	60, // 64: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
-	58, // 65: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
-	59, // 66: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
-	67, // [67:67] is the sub-list for method output_type
-	67, // [67:67] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	20, // 45: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
+	19, // 46: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
+	48, // 47: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
+	49, // 48: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
+	50, // 49: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
+	2,  // 50: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
+	2,  // 51: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
+	2,  // 52: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
+	58, // 53: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
+	58, // 54: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
+	58, // 55: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
+	58, // 56: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
+	34, // 57: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
+	1,  // 58: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
+	41, // 59: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
+	42, // 60: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
+	47, // 61: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
+	52, // 62: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
+	53, // 63: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
+	1,  // 64: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
+	61, // 65: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
+	59, // 66: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
+	60, // 67: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
+	68, // [68:68] is the sub-list for method output_type
+	68, // [68:68] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_raftlog_v1_raftlog_proto_init() }
@@ -5711,6 +5785,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 		(*Command_BeginRecovery)(nil),
 		(*Command_ForgetOldMembers)(nil),
 		(*Command_EndWaits)(nil),
+		(*Command_ConfirmRestore)(nil),
 		(*Command_NoteSource)(nil),
 		(*Command_PauseSource)(nil),
 		(*Command_PutSourceKey)(nil),
@@ -5722,7 +5797,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftlog_v1_raftlog_proto_rawDesc), len(file_raftlog_v1_raftlog_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   61,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -117,6 +117,10 @@ func (s *Service) check(ctx context.Context, name, password string, a access.Acc
 		return &api.CallError{Code: codes.Unauthenticated, Text: "name or password is wrong"}
 	}
 	s.throttle.Right(name, source)
+	if s.waitingCredentials().HasPassword(&a) {
+		s.denied()
+		return ErrUnconfirmed("password")
+	}
 	return nil
 }
 
@@ -192,6 +196,9 @@ func (s *Service) Enter(ctx context.Context, person, name string) (string, error
 			Text: "you are assigned to the account " + name + ", which does not exist or is disabled: ask an " +
 				"administrator",
 		}
+	}
+	if s.waitingCredentials().HasSignOn(&a) {
+		return "", &sso.Refusal{Code: http.StatusForbidden, Text: ErrUnconfirmed("single sign-on").Error()}
 	}
 	secret, _, err := s.begin(ctx, a, person)
 	return secret, err

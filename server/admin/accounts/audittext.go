@@ -64,6 +64,8 @@ func auditVerbs(method string) (verb, done string) {
 		return "advance", "advanced"
 	case "EndRecovery":
 		return "end the", "ended"
+	case "ConfirmRestore":
+		return "confirm", "confirmed"
 	case "Restore":
 		return "restore", "restored"
 	case "FinalizeUpgrade":

@@ -60,7 +60,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.AccessService_CreateLoginLink_FullMethodName, adminv1.ClusterService_RemoveNode_FullMethodName,
 		adminv1.ClusterService_CreateToken_FullMethodName, adminv1.ClusterService_TakeOver_FullMethodName,
 		adminv1.ClusterService_AdvanceTime_FullMethodName, adminv1.ClusterService_EndRecovery_FullMethodName,
-		adminv1.ClusterService_ForgetOldNodes_FullMethodName,
+		adminv1.ClusterService_ForgetOldNodes_FullMethodName, adminv1.ClusterService_ConfirmRestore_FullMethodName,
 		adminv1.ClusterService_FinalizeUpgrade_FullMethodName, adminv1.ClusterService_RestartNode_FullMethodName,
 		adminv1.ClusterService_RenewCertificate_FullMethodName, adminv1.ClusterService_AddAuthority_FullMethodName,
 		adminv1.ClusterService_RetireAuthority_FullMethodName, adminv1.SourceService_PutSourceKey_FullMethodName,

@@ -12,6 +12,7 @@ import (
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -136,4 +137,38 @@ func (s *Service) ForgetOldNodes(ctx context.Context, req *adminv1.ForgetOldNode
 		return nil, err
 	}
 	return resp, nil
+}
+
+// ConfirmRestore releases what a restore has withheld, at an operator's request.
+func (s *Service) ConfirmRestore(ctx context.Context, req *adminv1.ConfirmRestoreRequest,
+) (*adminv1.ConfirmRestoreResponse, error) {
+	if !req.GetCredentials() && !req.GetLabels() {
+		return nil, api.ErrField("credentials", "nothing to confirm: set credentials, labels or both")
+	}
+	if req.GetCredentials() && api.CallerOf(ctx).Way != "socket" {
+		return nil, api.ErrDenied("restored credentials can be confirmed only on the local socket: run the " +
+			"command as root on a node")
+	}
+	var c storage.ConfirmRestore
+	var book access.Book
+	var waiting access.Credentials
+	err := s.Read(ctx, false, func(v storage.View) {
+		book = v.Accounts()
+		waiting = v.WaitingCredentials()
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminv1.ConfirmRestoreResponse{}
+	var subjects []string
+	if req.GetCredentials() && len(waiting) > 0 {
+		c.Credentials = true
+		resp.Credentials, _ = waiting.Describe(&book)
+		subjects = append(subjects, "credentials")
+	}
+	if len(subjects) == 0 {
+		return resp, nil
+	}
+	_, err = s.Submit(ctx, "restored "+strings.Join(subjects, " and "), c, req.GetValidateOnly())
+	return resp, err
 }

@@ -41,6 +41,7 @@ http:
     - {selector: port67.admin.v1.ClusterService.AdvanceTime, post: "/v1/cluster:advanceTime", body: "*"}
     - {selector: port67.admin.v1.ClusterService.EndRecovery, post: "/v1/cluster:endRecovery", body: "*"}
     - {selector: port67.admin.v1.ClusterService.ForgetOldNodes, post: "/v1/cluster:forgetOldNodes", body: "*"}
+    - {selector: port67.admin.v1.ClusterService.ConfirmRestore, post: "/v1/cluster:confirmRestore", body: "*"}
     - {selector: port67.admin.v1.ClusterService.FinalizeUpgrade, post: "/v1/cluster:finalizeUpgrade", body: "*"}
     - {selector: port67.admin.v1.ClusterService.CompareNodes, get: /v1/cluster/comparison}
     - {selector: port67.admin.v1.ClusterService.ListNodes, get: /v1/nodes}

@@ -1,0 +1,25 @@
+package accounts
+
+import (
+	"google.golang.org/grpc/codes"
+
+	"port67/server/admin/api"
+	"port67/storage"
+	"port67/storage/access"
+)
+
+// ErrUnconfirmed returns the refusal of a credential that a restore has withheld. what is the kind of the
+// credential.
+func ErrUnconfirmed(what string) error {
+	return &api.CallError{
+		Code: codes.Unauthenticated,
+		Text: what + ": the cluster was restored, and this credential of an administrator may have been " +
+			"withdrawn after the backup: as root on a node, run dhcpctl cluster recovery confirm --credentials",
+	}
+}
+
+// waitingCredentials returns the credentials that a restore has withheld.
+func (s *Service) waitingCredentials() (waiting access.Credentials) {
+	s.Cluster.Read(func(v storage.View) { waiting = v.WaitingCredentials() })
+	return waiting
+}
