@@ -94,6 +94,9 @@ func (s *State) changeSource(c Command) Result {
 	}
 	s.sources = slices.Clone(s.sources)
 	s.sources[i] = to
+	if note, ok := c.(NoteSource); ok && !note.Failed {
+		s.noteTable(note.Name)
+	}
 	s.sourcesDigest.changed()
 	return Result{}
 }

@@ -3,9 +3,12 @@ package storage
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 
 	"port67/internal/feature"
 	"port67/storage/access"
+	"port67/storage/config"
+	"port67/storage/reservation"
 )
 
 // caution holds the precautions against what the old cluster has done after the backup, apart from granting
@@ -17,6 +20,10 @@ type caution struct {
 	floor uint64
 	// credentials are those of the restored administrators, until somebody confirms them.
 	credentials access.Credentials
+	// labels is true until somebody confirms the labels of all restored reservations. heard names the sources
+	// that have sent a table meanwhile.
+	labels bool
+	heard  []string
 }
 
 const (
@@ -48,7 +55,11 @@ func (s *State) beginCaution(floor uint64, wall int64) {
 	if future := s.recovery.evidence.future; future != nil {
 		s.access.KeepWithdrawn(&future.access)
 	}
-	s.recovery.caution = caution{floor: floor, credentials: s.access.OfAdministrators()}
+	s.recovery.caution = caution{
+		floor:       floor,
+		credentials: s.access.OfAdministrators(),
+		labels:      s.reservations.Any(),
+	}
 	s.confirmRestore(s.recovery.evidence.confirmed)
 	s.reservations.SetCounters(floor, floor)
 	s.access.SetVersions(floor)
@@ -99,12 +110,55 @@ func (s *State) confirmRestore(c ConfirmRestore) Result {
 	if c.Credentials {
 		s.recovery.caution.credentials = nil
 	}
+	if c.Labels {
+		s.recovery.caution.labels = false
+		s.recovery.caution.heard = nil
+	}
 	s.settled.changed()
 	return Result{}
 }
 
 // WaitingCredentials returns the credentials that a restore has withheld. The caller must not modify them.
 func (v View) WaitingCredentials() access.Credentials { return v.s.recovery.caution.credentials }
+
+// OldLabels selects the records whose labels are from a backup, and are not confirmed. It shares no changing
+// memory with the state.
+type OldLabels struct {
+	caution caution
+	config  *config.Compiled
+}
+
+// OldLabels returns the labels that a restore withholds from boot scripts.
+func (v View) OldLabels() OldLabels { return OldLabels{v.s.recovery.caution, v.s.config} }
+
+// Unconfirmed reports whether the labels of the restore wait for a confirmation. Has may still be false for
+// all records.
+func (o OldLabels) Unconfirmed() bool { return o.caution.labels }
+
+// Awaits reports whether the next table of a source confirms labels.
+func (o OldLabels) Awaits(source string) bool {
+	return o.caution.labels && !slices.Contains(o.caution.heard, source)
+}
+
+// Has reports whether r was not written since the restore, and no table of its source has arrived.
+func (o OldLabels) Has(r *reservation.Record) bool {
+	return r.Revision <= o.caution.floor && o.Awaits(OwnerOf(o.config, r))
+}
+
+// Equal reports whether o and other select the same records.
+func (o OldLabels) Equal(other OldLabels) bool {
+	return o.config == other.config && o.caution.floor == other.caution.floor &&
+		o.caution.labels == other.caution.labels && slices.Equal(o.caution.heard, other.caution.heard)
+}
+
+// noteTable confirms the labels of a source that has sent a table. The source has already emptied the labels
+// of the records that the table does not confirm (design/configuration.md#outdated-rows).
+func (s *State) noteTable(source string) {
+	if c := &s.recovery.caution; ViewOf(s).OldLabels().Awaits(source) {
+		c.heard = append(slices.Clip(c.heard), source)
+		s.settled.changed()
+	}
+}
 
 // append appends c for snapshots and digests; nothing unless the cluster was restored.
 func (c *caution) append(b []byte) []byte {
@@ -116,6 +170,11 @@ func (c *caution) append(b []byte) []byte {
 	for i := range c.credentials {
 		b = append(b, c.credentials[i][:]...)
 	}
+	b = appendBool(b, c.labels)
+	b = binary.AppendUvarint(b, uint64(len(c.heard)))
+	for _, source := range c.heard {
+		b = appendText(b, source)
+	}
 	return b
 }
 
@@ -125,6 +184,10 @@ func parseCaution(p *parser) (c caution) {
 		var hash [sha256.Size]byte
 		copy(hash[:], p.take(sha256.Size))
 		c.credentials = append(c.credentials, hash)
+	}
+	c.labels = p.bool()
+	for range p.count() {
+		c.heard = append(c.heard, p.text())
 	}
 	return c
 }

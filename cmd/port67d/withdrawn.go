@@ -1,9 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
+	"port67/server/boot"
 	"port67/storage"
 	"port67/storage/access"
 )
@@ -27,6 +29,13 @@ func describeWithdrawn(v storage.View, saved *access.Book, ctl string) string {
 	list("These credentials of administrators wait:", waiting,
 		"Disable or revoke those that were withdrawn after the backup. Then release the others:",
 		"  "+ctl+" cluster recovery confirm --credentials")
+	withheld := boot.FindWithheld(v.Config(), v.OldLabels(), v.Reservations())
+	if more := withheld.Machines - len(withheld.Examples); more > 0 {
+		withheld.Examples = append(withheld.Examples, fmt.Sprintf("and %d more", more))
+	}
+	list("These machines get no boot script that reads their labels, because it could install them again:",
+		withheld.Examples, "Remove the labels that were removed after the backup. Then release the others:",
+		"  "+ctl+" cluster recovery confirm --labels")
 	return text.String()
 }
 

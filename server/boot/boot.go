@@ -58,7 +58,7 @@ func Decide(v storage.View, r Request) Answer {
 		}
 	}
 	name := ScriptName(c, r.Folder, r.Name)
-	a := For(c, &m, name, v.Nodes()...)
+	a := ForView(v, &m, name)
 	if !a.Stranger && name == "" && r.Name != "" {
 		a.Refusal = errors.New("several scripts have this name in another letter case: ask for the exact name")
 	}
@@ -117,7 +117,17 @@ func ScriptName(c *config.Compiled, folder, name string) string {
 	return name
 }
 
-// For is Decide for a machine that is already known.
+// ForView is Decide for a machine that is already known.
+func ForView(v storage.View, m *config.Machine, name string) Answer {
+	a := For(v.Config(), m, name, v.Nodes()...)
+	if old := v.OldLabels(); old.Unconfirmed() && a.Order != nil && m.Reservation != nil {
+		r, stored := v.Reservations().Get(m.Reservation.Record)
+		a.Order.oldLabels = stored && old.Has(&r)
+	}
+	return a
+}
+
+// For is ForView without the precautions of a restore.
 func For(c *config.Compiled, m *config.Machine, name string, nodes ...storage.Node) Answer {
 	a := Answer{Hardware: m.Hardware}
 	if err := admit(c, m, nodes); err != nil {

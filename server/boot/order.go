@@ -14,6 +14,7 @@ type Order struct {
 
 	mustLeave     bool // the machine's address is reserved for another machine
 	withoutLabels bool // the node has no quorum
+	oldLabels     bool // the labels are from a backup, and are not confirmed
 }
 
 // Verdicts remembers the results of checks.
@@ -31,6 +32,9 @@ func (a *Answer) Script(verdicts Verdicts) (string, error) {
 	text, err := a.Order.fill(verdicts)
 	if err != nil && a.Order.withoutLabels {
 		return "", fmt.Errorf("the node has no quorum, so it uses no labels: %w", err)
+	}
+	if err == nil && a.Order.oldLabels && len(a.Order.Script.Labels()) > 0 {
+		return "", errOldLabels
 	}
 	return text, err
 }

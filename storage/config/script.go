@@ -10,6 +10,16 @@ import (
 	"port67/storage/config/placeholder"
 )
 
+// Labels returns the keys of the labels that s reads, with repetitions.
+func (s *BootScript) Labels() (keys []string) {
+	_ = eachPlaceholder(s.Text, func(name, _, _ string) { // A script with an error is never served.
+		if key, isLabel := strings.CutPrefix(name, labelPrefix); isLabel {
+			keys = append(keys, key)
+		}
+	})
+	return keys
+}
+
 // For returns the script as m gets it, or the reason why m does not get it. A missing value is named
 // before a refused value, because it usually means that the script is not meant for m.
 func (s *BootScript) For(m *Machine) (string, error) {

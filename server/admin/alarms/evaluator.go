@@ -67,6 +67,7 @@ type Evaluator struct {
 
 	alarms        alarms
 	records       recordCache
+	withheld      withheldCache
 	misplacedLast misplacedCache
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/boot"
 	"port67/server/listen/ports"
 )
 
@@ -61,6 +62,7 @@ const (
 	addressShared
 	addressesShared
 	reservationBlocked
+	scriptsWithheld
 	dataFolderLost
 	reservationBooked
 	addressesWait
@@ -162,6 +164,8 @@ var alarmKinds = [...]struct {
 	reservationBlocked: {"reservation_blocked", stopsSome, "pools",
 		"Another device uses the reserved address NAME", "operations/conflicts.md#addresses-in-use",
 		"find the other device"},
+	scriptsWithheld: {"scripts_withheld", stopsSome, "reservations", "Boot scripts are withheld after a restore",
+		"operations/backup.md#boot-scripts-after-a-restore", boot.OldLabelsRemedy},
 	dataFolderLost: {"data_folder_lost", losesData, "cluster", "The data folder of node NAME is gone",
 		"operations/emergency.md#a-data-folder-is-gone", lostFolderRemedy},
 	reservationBooked: {"reservation_booked", weakens, "reservations",

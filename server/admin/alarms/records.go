@@ -101,6 +101,7 @@ func numbered(book *reservation.Book, numbers []uint64) iter.Seq[reservation.Rec
 
 // addRecordFaults adds the alarms about stored records.
 func (fi *Evaluator) addRecordFaults(alarms raised) {
+	fi.addWithheldScripts(alarms)
 	faults := fi.recordFaults()
 	if faults.homeless.Count > 0 {
 		alarms.add(reservationsHomeless.of("", &Alarm{

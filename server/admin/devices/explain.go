@@ -526,7 +526,7 @@ func (s *Explanations) addScript(resp *adminv1.ExplainResponse, file string, m *
 	var a boot.Answer
 	s.Cluster.Read(func(v storage.View) {
 		name := boot.ScriptName(v.Config(), "", config.BootFileName(file))
-		a = boot.For(v.Config(), m, name, v.Nodes()...)
+		a = boot.ForView(v, m, name)
 	})
 	script, err := a.Script(nil)
 	resp.Script = script

@@ -11,10 +11,12 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
+	"port67/server/boot"
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // closedPoolsNamed is the maximum number of closed pools that the status names.
@@ -152,9 +154,15 @@ func (s *Service) ConfirmRestore(ctx context.Context, req *adminv1.ConfirmRestor
 	var c storage.ConfirmRestore
 	var book access.Book
 	var waiting access.Credentials
+	var conf *config.Compiled
+	var old storage.OldLabels
+	var records *reservation.Book
 	err := s.Read(ctx, false, func(v storage.View) {
 		book = v.Accounts()
 		waiting = v.WaitingCredentials()
+		conf = v.Config()
+		old = v.OldLabels()
+		records = v.Reservations().Copy()
 	})
 	if err != nil {
 		return nil, err
@@ -165,6 +173,13 @@ func (s *Service) ConfirmRestore(ctx context.Context, req *adminv1.ConfirmRestor
 		c.Credentials = true
 		resp.Credentials, _ = waiting.Describe(&book)
 		subjects = append(subjects, "credentials")
+	}
+	if req.GetLabels() && old.Unconfirmed() {
+		c.Labels = true
+		found := boot.FindWithheld(conf, old, records)
+		resp.Machines = found.Examples
+		resp.MachineCount = uint32(found.Machines)
+		subjects = append(subjects, "labels")
 	}
 	if len(subjects) == 0 {
 		return resp, nil

@@ -33,7 +33,7 @@ func labelsIn(text string) (keys []string) {
 func labelUseOf(c *config.Compiled) labelUse {
 	var scripts []string
 	for _, s := range c.Config.BootScripts {
-		scripts = append(scripts, labelsIn(s.Text)...)
+		scripts = append(scripts, s.Labels()...)
 	}
 	scripts, replies := distinct(scripts), labelsOfReplies(c)
 	return labelUse{scripts, without(scripts, replies), replies}

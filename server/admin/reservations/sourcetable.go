@@ -342,6 +342,9 @@ func (s *Service) note(ctx context.Context, at *sourceView, c storage.NoteSource
 	s.Cluster.Read(func(v storage.View) {
 		now, state := v.Config().Source(at.Name), v.Source(at.Name)
 		known := state.Status == c.Status || c.Failed && state.Status.Trouble == c.Status.Trouble
+		if !c.Failed && v.OldLabels().Awaits(at.Name) {
+			known = false
+		}
 		// Only the node that has begun a table replaces that note with a failure.
 		others := c.Failed && !at.begun && alarms.IsUnfinished(state.Status.Trouble)
 		if now != nil && now.URL == at.URL && !state.Paused && (always || !known) && !others {
