@@ -47,6 +47,7 @@ func TestRevive_GoesOnFromABackup(t *testing.T) {
 		t.Errorf("a client that was bound after the backup: %v %s", r.Refusal, r.Detail)
 	}
 	second := m.grow("n2")
+	const lostNumbers = 1_000_000 // more than the lost cluster has used
 	for _, n := range []*member{m, second} {
 		eventually(t, "the renewal", func() (yes bool) {
 			n.Read(func(v storage.View) { yes = len(v.Held(unknown.Client.Key)) == 1 })
@@ -56,8 +57,11 @@ func TestRevive_GoesOnFromABackup(t *testing.T) {
 			if l, ok := v.Lease(bind(1).Addr); !ok || l.StatusAt(v.Clock()) != lease.Bound || l.Restored != lease.Certain {
 				t.Errorf("%s: the lease of the backup is %+v", n.info.Name, l)
 			}
-			if v.Revision() != 2 || v.Recovery() == 0 || v.ClusterID() == lost.cluster {
-				t.Errorf("%s: revision %d, recovery until %d", n.info.Name, v.Revision(), v.Recovery())
+			if len(v.History()) != 2 || v.Revision() < lostNumbers || v.Index() < lostNumbers {
+				t.Errorf("%s: revision %d at index %d, want new numbers", n.info.Name, v.Revision(), v.Index())
+			}
+			if v.Recovery() == 0 || v.ClusterID() == lost.cluster {
+				t.Errorf("%s: cluster %s, recovery until %d", n.info.Name, v.ClusterID(), v.Recovery())
 			}
 		})
 	}

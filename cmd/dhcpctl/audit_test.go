@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/hex"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,7 +52,7 @@ func TestVerifyValues(t *testing.T) {
 	} {
 		records := chainedExport()
 		c.change(records)
-		remarks, err := verifyValues(records)
+		remarks, err := verifyValues(records, make([]access.Record, len(records)))
 		got := strings.Join(remarks, " ")
 		if err != nil {
 			got = "error: " + err.Error()
@@ -59,5 +60,26 @@ func TestVerifyValues(t *testing.T) {
 		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+// A file that was continued across a restore has records that the restored trail lacks.
+func TestVerifyValues_AcrossARestore(t *testing.T) {
+	var saved access.Trail
+	saved.Add(access.Record{Outcome: "granted"})
+	lost := access.NewTrail(slices.Clone(saved.Records()))
+	lost.Add(access.Record{Diff: access.ChainLink{Stored: access.Stored{Text: (&access.Diff{Salt: "s"}).Encode()}}})
+	saved.AddRestore(500, access.Record{})
+	stored := append(lost.Records(), saved.Last())
+	link, digest := stored[1].Diff, stored[1].Diff.Digest()
+	remarks, err := verifyValues([]*adminv1.AuditRecord{
+		{Number: 1},
+		{Number: 2, Hash: hex.EncodeToString(stored[1].Hash[:]), Diff: &adminv1.AuditDiff{
+			Salt: "s", Digest: hex.EncodeToString(digest[:]), Hash: hex.EncodeToString(link.Hash[:]),
+		}},
+		{Number: 500},
+	}, stored)
+	if err != nil || len(remarks) != 1 || !strings.HasPrefix(remarks[0], "Records 2 to 2 were lost in a restore") {
+		t.Errorf("got %q, %v, want a remark about the lost record", remarks, err)
 	}
 }

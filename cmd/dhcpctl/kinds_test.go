@@ -281,6 +281,13 @@ func causesInState() map[string]cause {
 		"address_shared":   func(c *troubled) { c.clones(1) },
 		"addresses_shared": func(c *troubled) { c.clones(4) },
 		"backup_missing":   func(c *troubled) { c.Advance(25 * time.Hour) },
+		"scripts_withheld": func(c *troubled) {
+			c.configure("subnets: [{prefix: 10.67.0.0/16}]\nnext-server: node\nboot-scripts: {a: '{{label.image}}'}")
+			r := reservation.Record{Hardware: [][]byte{{2, 0, 0, 0, 0, 1}}, Labels: []reservation.Label{{Key: "image", Value: "alma"}}}
+			r.Subnet, r.Address = netip.MustParsePrefix("10.67.0.0/16"), netip.MustParseAddr("10.67.9.9")
+			c.must(storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r}}})
+			c.Restore()
+		},
 		"script_refused": func(c *troubled) {
 			c.configure("subnets: [{prefix: 10.67.0.0/16}]\nnext-server: node\nboot-scripts: {a.sh: 'echo {{name}}'}")
 			r := reservation.Record{Hardware: [][]byte{{2, 0, 0, 0, 0, 1}}, Name: "a; b"}

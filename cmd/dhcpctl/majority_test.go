@@ -37,7 +37,7 @@ func TestCommands_AboutOneNode(t *testing.T) {
 		"check":             "cluster pools",
 		"cluster":           "advance-time forget-old remove status token transfer",
 		"cluster authority": "add retire show",
-		"cluster recovery":  "end",
+		"cluster recovery":  "confirm end",
 		"cluster upgrade":   "finalize run status wait",
 		"config":            "apply diff edit history rollback schema show validate",
 		"context":           "add delete list use",

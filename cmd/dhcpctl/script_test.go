@@ -343,7 +343,7 @@ func TestFlags_OfWhatChanges(t *testing.T) {
 		"dhcpctl reservation delete", "dhcpctl config apply", "dhcpctl config edit", "dhcpctl config rollback",
 		"dhcpctl import kea", "dhcpctl import isc", "dhcpctl import microsoft", "dhcpctl import dnsmasq", "dhcpctl import csv", "dhcpctl user delete", "dhcpctl probe", "dhcpctl load",
 		"dhcpctl cluster forget-old", "dhcpctl subnet add", "dhcpctl subnet delete", "dhcpctl reservation add", "dhcpctl reservation update",
-		"dhcpctl block add", "dhcpctl block delete",
+		"dhcpctl block add", "dhcpctl block delete", "dhcpctl cluster recovery confirm",
 	}
 	doctest.Every(commandTree(), func(c *cobra.Command) {
 		if c.HasSubCommands() {

@@ -126,6 +126,7 @@ func changingCalls(recipient string) [][2]string {
 		{"TransferLeadership", `node: "n2"`}, {"ForgetRelay", `address: "10.68.0.1"`}, {"TakeOver", ""},
 		{"RemoveNode", `node: "n3"`}, {"MuteAlarm", `alarm: "no_margin" duration {seconds: 600} reason: "a pair"`},
 		{"UnmuteAlarm", `alarm: "no_margin"`}, {"EndRecovery", ""}, {"ForgetOldNodes", ""},
+		{"ConfirmRestore", "credentials: true labels: true"},
 	}
 }
 

@@ -19,7 +19,7 @@ func wantValues(t *testing.T, method string, r *access.Record) {
 	subjectSaysAll := slices.Contains([]string{
 		"CreateLoginLink", "RenewLeases", "ResumeReceiver", "RetryNames", "CreateBackup", "CreateToken", "AdvanceTime",
 		"RestartNode", "RenewCertificate", "AddAuthority", "RetireAuthority", "TransferLeadership", "ForgetRelay",
-		"TakeOver", "RemoveNode", "MuteAlarm", "UnmuteAlarm", "EndRecovery", "ForgetOldNodes",
+		"TakeOver", "RemoveNode", "MuteAlarm", "UnmuteAlarm", "EndRecovery", "ForgetOldNodes", "ConfirmRestore",
 		"FinalizeUpgrade", // It is proposed below the level of the values.
 		"ImportLeases",    // Its request is empty.
 	}, method)

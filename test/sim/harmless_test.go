@@ -10,6 +10,7 @@ var harmless = []struct{ why, names string }{
 	{"it is in no log; the simulated nodes apply with it, and the judge without it", "SetConfig.Ahead"},
 	{"Apply records the origin, and applies the command inside unchanged", "Audited Conclude"},
 	{"the search for old nodes only reports, or stops those nodes", "ForgetOldMembers RemoveNode.Sought"},
+	{"it releases credentials and boot scripts, on which no address depends", "ConfirmRestore"},
 	{"a record's options only go into the reply", "ChangeReservations.Changes.Record.Options"},
 	{"its extras only go into the reply, or back to a program", "ChangeReservations.Changes.Record.Extras"},
 	{"only a take-over commits it, and test/stories plays take-overs on real nodes", "BeginRecovery"},

@@ -185,3 +185,18 @@ func TestSource_OverruledRowGivesNoScript(t *testing.T) {
 		t.Errorf("got the problems\n%s\nwant one withheld script, and one reservation that cannot be changed", got)
 	}
 }
+
+// The first table after a restore confirms the labels, even if it changes nothing.
+func TestSource_TableConfirmsRestoredLabels(t *testing.T) {
+	r := newSourceRig(t, installSite)
+	r.table(installHead + installWeb + installKept)
+	r.Restore()
+	r.Apply(storage.NoteSource{Name: "a", Failed: true})
+	if script, _ := r.machine("10.67.2.1"); script != "" {
+		t.Errorf("before a table: got the script %q", script)
+	}
+	r.table(installHead + installWeb + installKept)
+	if script, _ := r.machine("10.67.2.1"); script == "" {
+		t.Error("after a table: got no script")
+	}
+}
