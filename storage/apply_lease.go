@@ -232,6 +232,9 @@ func anotherHas(l *lease.Lease) string {
 	return "the lease now belongs to " + l.Client.String() + ": check it and try again"
 }
 
+// WhyNoSubnet is the detail of the refusal of an imported lease that is in no subnet.
+const WhyNoSubnet = "no subnet is configured for the address"
+
 // declinedElsewhere is the client key of a declined address that was imported without a client.
 const declinedElsewhere = "c\x00declined before"
 
@@ -249,11 +252,11 @@ func (s *State) takeLease(c TakeLease) Result {
 	// The client that declined an address on the other server may be unknown.
 	declined := c.Client.Key == declinedElsewhere && c.Addr.Is6() && c.Bits == 0
 	if !c.Addr.IsValid() || !declined && !s.fits(c.Client.Key, c.Addr, c.Bits) || s.config == nil {
-		return refuse(NoSuchLink, "no subnet is configured for the address")
+		return refuse(NoSuchLink, WhyNoSubnet)
 	}
 	sub, ok := s.config.SubnetOf(c.Addr)
 	if !ok {
-		return refuse(NoSuchLink, "no subnet is configured for the address")
+		return refuse(NoSuchLink, WhyNoSubnet)
 	}
 	if s.isOwn(c.Addr) {
 		return refuse(NotInPool, s.whyNotOpen(c.Addr))

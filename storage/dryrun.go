@@ -1,6 +1,9 @@
 package storage
 
-import "port67/storage/zone"
+import (
+	"port67/storage/lease"
+	"port67/storage/zone"
+)
 
 // DryRun returns the refusal that an operator's command would get as the next entry, or else Granted. It
 // changes nothing, and sets only Refusal and Detail. It checks the feature level of every command, and runs
@@ -19,4 +22,26 @@ func (v View) DryRun(c Command) Result {
 		return s.dispatch(c)
 	}
 	return Result{}
+}
+
+// DryRunImport returns the results that imports of leases would get as the next entries. It changes nothing.
+func (v View) DryRunImport(commands []TakeLease) []Result {
+	results := make([]Result, len(commands))
+	taken := lease.NewTable() // the leases that earlier commands would store
+	for i, c := range commands {
+		var beyond bool
+		if results[i], beyond = Beyond(c, v.s.level); beyond {
+			continue
+		}
+		s := *v.s
+		if _, has := taken.At(c.Addr, c.Bits, s.clock); has {
+			s.leases = taken
+		}
+		s.leases = s.leases.Apart()
+		results[i] = s.dispatch(c)
+		if results[i].Refusal == Granted && results[i].Lease.Addr.IsValid() {
+			taken.Put(results[i].Lease)
+		}
+	}
+	return results
 }

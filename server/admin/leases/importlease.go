@@ -82,22 +82,15 @@ func importedResult(c *storage.TakeLease, r storage.Result) *adminv1.ImportedRes
 	return out
 }
 
-// validateImport reports which leases are in no subnet, without changing anything.
+// validateImport reports which leases would be imported, without changing anything.
 func (s *Service) validateImport(ctx context.Context, commands []storage.TakeLease,
 ) (*adminv1.ImportLeasesResponse, error) {
+	var results []storage.Result
+	err := s.Read(ctx, false, func(v storage.View) { results = v.DryRunImport(commands) })
 	resp := &adminv1.ImportLeasesResponse{}
-	err := s.Read(ctx, false, func(v storage.View) {
-		conf := v.Config()
-		for _, c := range commands {
-			r := storage.Result{Refusal: storage.NoSuchLink, Detail: "no subnet is configured for the address"}
-			if conf != nil {
-				if _, ok := conf.SubnetOf(c.Addr); ok {
-					r = storage.Result{}
-				}
-			}
-			resp.Results = append(resp.Results, importedResult(&c, r))
-		}
-	})
+	for i := range results {
+		resp.Results = append(resp.Results, importedResult(&commands[i], results[i]))
+	}
 	return resp, err
 }
 

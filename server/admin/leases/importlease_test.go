@@ -13,6 +13,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
 // imported returns a lease from another server with half an hour remaining.
@@ -108,5 +109,49 @@ func TestImportLeases_HostNames(t *testing.T) {
 		if err != nil || got.GetLease().GetHostname() != c[1] {
 			t.Errorf("%q: got %v, %v, want the name %s", c[0], got, err, c[1])
 		}
+	}
+}
+
+// A dry run reaches the verdicts of the import, also for leases of one call that overlap each other.
+func TestImportLeases_DryRun(t *testing.T) {
+	cluster := admintest.Sample(t)
+	if err := cluster.AddIPv6(); err != nil {
+		t.Fatal(err)
+	}
+	client := adminv1.NewLeaseServiceClient(admintest.Connect(t, cluster))
+	host := lease.AddressesKey(1, admintest.DUID(0x31)).String()
+	router := func(n byte) string { return lease.PrefixesKey(1, admintest.DUID(n)).String() }
+	req := &adminv1.ImportLeasesRequest{ValidateOnly: true}
+	var want []bool
+	for _, c := range []struct {
+		address, client string
+		taken           bool
+	}{
+		{"10.67.1.5", "hw:1:02:67:00:00:00:05", true},
+		{"10.67.1.7", "hw:1:02:67:00:00:03:01", false}, // declined
+		{"10.67.1.70", "hw:1:02:67:00:00:03:02", true},
+		{"10.67.1.70", "hw:1:02:67:00:00:03:03", false},
+		{"2001:db8:67::5", host, false},
+		{"2001:db8:67::70", host, true},
+		{"2001:db8:1000:ab10::/60", router(0x32), false},
+		{"2001:db8:1000:cd00::/56", router(0x33), true},
+		{"2001:db8:1000:cd10::/60", router(0x34), false},
+	} {
+		req.Leases = append(req.Leases, imported(c.address, c.client))
+		want = append(want, c.taken)
+	}
+	dry, err := client.ImportLeases(admintest.Deadline(t), req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, r := range dry.GetResults() {
+		if r.GetTaken() != want[i] {
+			t.Errorf("lease %d: got %v, want it taken: %t", i, r, want[i])
+		}
+	}
+	req.ValidateOnly = false
+	made, err := client.ImportLeases(admintest.Deadline(t), req)
+	if diff := cmp.Diff(made, dry, protocmp.Transform()); err != nil || diff != "" {
+		t.Errorf("%v; the import (-) and its dry run (+):\n%s", err, diff)
 	}
 }

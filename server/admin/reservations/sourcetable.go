@@ -311,8 +311,12 @@ func (s *Service) apply(ctx context.Context, at *sourceView, now round, p *sheet
 	}
 	p.withhold()
 	resp, err := s.carryOut(ctx, p, req)
-	if err != nil || req.GetValidateOnly() {
+	if err != nil {
 		return resp, err
+	}
+	if req.GetValidateOnly() {
+		resp.Trouble = p.status(resp).Trouble
+		return resp, nil
 	}
 	if recent.count += lost; req.GetAccept() != "" {
 		recent = losses{}
