@@ -2628,7 +2628,7 @@ type ImportLeasesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// leases contains at most 1000 leases.
 	Leases []*ImportedLease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
-	// validate_only reports which leases would be refused because they are in no subnet, and changes nothing.
+	// validate_only reports which leases would be refused, and changes nothing.
 	ValidateOnly  bool `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1600,6 +1600,9 @@ type ImportReservationsResponse struct {
 	Digest  string `protobuf:"bytes,182,opt,name=digest,proto3" json:"digest,omitempty"`
 	// skipped counts the rows that give no reservation, such as comments.
 	Skipped int32 `protobuf:"varint,183,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	// trouble is the trouble that the table would cause for its source, as when many rows are refused. It is set
+	// only with validate_only.
+	Trouble string `protobuf:"bytes,184,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	// freed is set if the request has old_device_gone.
 	Freed *FreedAddresses `protobuf:"bytes,200,opt,name=freed,proto3" json:"freed,omitempty"`
 	// blocked lists the addresses that the devices of their rows cannot get after the import.
@@ -1727,6 +1730,13 @@ func (x *ImportReservationsResponse) GetSkipped() int32 {
 		return x.Skipped
 	}
 	return 0
+}
+
+func (x *ImportReservationsResponse) GetTrouble() string {
+	if x != nil {
+		return x.Trouble
+	}
+	return ""
 }
 
 func (x *ImportReservationsResponse) GetFreed() *FreedAddresses {
@@ -2323,7 +2333,7 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x06accept\x18\xb5\x01 \x01(\tR\x06accept\x12\x19\n" +
 	"\acolumns\x18\xb6\x01 \x03(\tR\acolumns\x12'\n" +
 	"\x0fold_device_gone\x18\xc8\x01 \x01(\bR\roldDeviceGone\x12$\n" +
-	"\rwithout_nodes\x18\xc9\x01 \x03(\tR\fwithoutNodes\"\x93\x04\n" +
+	"\rwithout_nodes\x18\xc9\x01 \x03(\tR\fwithoutNodes\"\xae\x04\n" +
 	"\x1aImportReservationsResponse\x129\n" +
 	"\acolumns\x18\x01 \x03(\v2\x1f.port67.admin.v1.ImportedColumnR\acolumns\x120\n" +
 	"\x04rows\x18\x02 \x03(\v2\x1c.port67.admin.v1.ImportedRowR\x04rows\x12\x18\n" +
@@ -2337,7 +2347,8 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\aremoved\x18\xb4\x01 \x01(\x05R\aremoved\x12\x19\n" +
 	"\awaiting\x18\xb5\x01 \x01(\x05R\awaiting\x12\x17\n" +
 	"\x06digest\x18\xb6\x01 \x01(\tR\x06digest\x12\x19\n" +
-	"\askipped\x18\xb7\x01 \x01(\x05R\askipped\x126\n" +
+	"\askipped\x18\xb7\x01 \x01(\x05R\askipped\x12\x19\n" +
+	"\atrouble\x18\xb8\x01 \x01(\tR\atrouble\x126\n" +
 	"\x05freed\x18\xc8\x01 \x01(\v2\x1f.port67.admin.v1.FreedAddressesR\x05freed\x12:\n" +
 	"\ablocked\x18\xc9\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\"\x92\x01\n" +
 	"\x0eImportedColumn\x12\x12\n" +
