@@ -363,6 +363,26 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 	return found, true, api.ErrField("subnet", "missing: %s has several reservations", key)
 }
 
+// checkUnique returns an error if key, which identifies the record r, also identifies another reservation in
+// the configuration file. With newCard, that may be the reservation in the other IP version: the response
+// warns of it, and scripts change the two one after the other.
+func (s *Service) checkUnique(key, in string, r *reservation.Record, newCard bool) error {
+	if _, err := netip.ParseAddr(textfile.Trim(key)); err == nil {
+		return nil
+	}
+	conf, book := s.inForce()
+	list, i, err := findReservation(conf.Config, key, in)
+	if list.List == nil || s.isCopied(r, book) {
+		return nil
+	}
+	if other := (*list.List)[i].Address; err == nil && other.IsValid() && r.Address.IsValid() &&
+		(other == r.Address || newCard && other.Is4() != r.Address.Is4()) {
+		return nil
+	}
+	return api.ErrField("key", "%s has several reservations, in the configuration file and outside it: name "+
+		"one by its address or its subnet", key)
+}
+
 // liesIn reports whether r belongs to a subnet, which may have had another prefix when r was written.
 func liesIn(r *reservation.Record, subnet netip.Prefix) bool { return placeOf(r).Overlaps(subnet) }
 

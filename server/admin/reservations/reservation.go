@@ -190,6 +190,10 @@ func (s *Service) update(ctx context.Context, req *adminv1.UpdateReservationRequ
 	case err != nil:
 		return nil, err
 	case ok:
+		newCard := slices.Equal(req.GetUpdateMask().GetPaths(), []string{"hardware"})
+		if err := s.checkUnique(req.GetKey(), req.GetSubnet(), &r, newCard); err != nil {
+			return nil, err
+		}
 		return s.updateRecord(ctx, r, req)
 	}
 	return s.updateInFile(ctx, req)
@@ -203,6 +207,9 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 	case err != nil:
 		return nil, err
 	case ok:
+		if err := s.checkUnique(req.GetKey(), req.GetSubnet(), &r, false); err != nil {
+			return nil, err
+		}
 		resp.Warnings = s.foresee(ctx, transition{was: config.FromRecord(&r), record: r.Number})
 		resp.Warnings = append(resp.Warnings, s.copyWarnings(&r)...)
 		change := storage.ReservationChange{
