@@ -123,7 +123,7 @@ func backupCreate(inv *invocation.Invocation) *cobra.Command {
 			}
 			req.Stale = inv.Stale
 			name := strings.Join(args, "")
-			if err := checkNotExist(name); err != nil {
+			if err := cli.CheckNew(name); err != nil {
 				return err
 			}
 			var a *backup.Archive
@@ -161,14 +161,6 @@ func acceptChanges(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return "incremental"
 	}
 	return pflag.NormalizedName(name)
-}
-
-// checkNotExist returns an error if the file already exists.
-func checkNotExist(name string) error {
-	if _, err := os.Lstat(name); err == nil {
-		return fmt.Errorf("%s: the file already exists: remove it, or choose another name", name)
-	}
-	return nil
 }
 
 // fullBackupPause is the minimum age of the newest backup before a full backup replaces an incremental backup
@@ -234,7 +226,7 @@ func fetchBackup(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Crea
 	if name == "" {
 		name = filepath.Join(dir, a.Name())
 	}
-	if err = checkNotExist(name); err == nil {
+	if err = cli.CheckNew(name); err == nil {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {

@@ -39,6 +39,7 @@ a file elsewhere, add the class to that file too: the command prints it.`,
 		Example: "  dhcpctl block add 02-67-00-00-0A-BC --reason 'unknown router in room 12'",
 	})
 	c.Flags().StringVar(&req.Reason, "reason", "", "why the device is blocked, shown by block list")
+	cli.AllowEmpty(c.Flags(), "reason")
 	return c
 }
 

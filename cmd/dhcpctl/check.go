@@ -83,11 +83,13 @@ programs.`,
 // asCheck sets up c as a monitoring check without arguments.
 func asCheck(inv *invocation.Invocation, c *cobra.Command, run func(*cobra.Command) (checkResult, error),
 ) *cobra.Command {
-	c.Args = cobra.ArbitraryArgs
-	c.RunE = func(c *cobra.Command, args []string) error {
+	c.Args = func(c *cobra.Command, args []string) error {
 		if err := cli.Exactly()(c, args); err != nil {
 			return printResult(inv, unknownResult(err))
 		}
+		return nil
+	}
+	c.RunE = func(c *cobra.Command, _ []string) error {
 		out, err := run(c)
 		if err != nil {
 			out = errorResult(inv, err)

@@ -53,12 +53,6 @@ revisions.`,
 	}
 }
 
-// asksForCompletions reports whether an argument is the hidden command with which a shell asks for
-// completions. Other calls need none, and cobra keeps the completions of flags until the process ends.
-func asksForCompletions(arg string) bool {
-	return arg == cobra.ShellCompRequestCmd || arg == cobra.ShellCompNoDescRequestCmd
-}
-
 // addCompletions adds completions to a command and its subcommands. Arguments are recognized by their name in
 // the usage line, and flags by the flag name. Existing completions are kept.
 func addCompletions(inv *invocation.Invocation, c *cobra.Command) {

@@ -42,6 +42,7 @@ undo. With --yes, the command fails instead.`,
 		RunE:    func(c *cobra.Command, _ []string) error { return j.run(c) },
 	}
 	c.Flags().StringVar(&j.comment, "comment", "", "reason for the change, shown by config history")
+	cli.AllowEmpty(c.Flags(), "comment")
 	return inv.Asks(c)
 }
 

@@ -100,6 +100,8 @@ func (d *explainFlags) flags(c *cobra.Command) {
 	f.StringVar(&r.Duid, "duid", "", "DUID of a DHCPv6 client, in hex digits: explain its SOLICIT")
 	f.Uint32Var(&r.Iaid, "iaid", 1, "with --duid: number of the client's identity association (IAID)")
 	f.BoolVar(&r.Delegation, "delegation", false, "with --duid: the client asks for a prefix, too")
+	cli.Requires(f, "iaid", "duid")
+	cli.Requires(f, "delegation", "duid")
 	f.StringVar(&r.Hostname, "hostname", "",
 		"host name that the client sends (option 12, or DHCPv6 option 39)")
 	f.StringVar(&r.RequestedAddress, "requested-address", "", "address that the client requests (option 50)")

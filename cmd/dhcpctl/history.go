@@ -83,6 +83,7 @@ another node with --node.`,
 		"show who had the address, or which addresses the client had, at this TIME")
 	c.Flags().StringVar(&since, "since", "", "only events after this TIME")
 	c.Flags().IntVar(&limit, "limit", historyLimit, "show at most this many events; 0: all")
+	cli.Excludes(c.Flags(), "at", "limit")
 	c.Flags().StringVar(&node, "node", "",
 		"use the journal of this node (default: the node that dhcpctl is connected to)")
 	return c

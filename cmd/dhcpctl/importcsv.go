@@ -48,7 +48,7 @@ or device. For other blocked rows, the output names the command that frees the a
 With --source, the table is the complete list of that source's reservations, so missing
 reservations and columns are removed. A row with an address is then never a comment.
 Refused rows need no confirmation, and unchanged rows are never listed. The exit code is 1
-if changes wait for a person, or if the applied table leaves the source in trouble, as
+if changes wait for a person, or if the table leaves the source in trouble, as
 when all or many rows are refused. See docs/operations/inventory.md.`
 
 // importCSV returns the command that imports reservations from a table.
@@ -96,6 +96,7 @@ func importCSV(inv *invocation.Invocation) *cobra.Command {
 	f.StringVar(&subnet, "subnet", "", "subnet for rows that contain neither an address nor a subnet")
 	f.StringVar(&source, "source", "", "reservation source whose complete table this is")
 	f.StringVar(&accept, "accept", "", "digest of the removals that exceed max-removals of the source")
+	cli.Requires(f, "accept", "source")
 	f.StringArrayVar(&named, "column", nil, "meaning of a column, as FIELD=HEADING; bmc.FIELD=HEADING is for a "+
 		"further reservation")
 	f.BoolVar(&apply, "apply", false, "make the changes")
@@ -118,10 +119,10 @@ func deliverTable(inv *invocation.Invocation, c *cobra.Command, name string,
 	if err == nil && strict && resp.GetRefused() > 0 {
 		return invocation.Exit(invocation.ExitRefused)
 	}
-	if err != nil || req.ValidateOnly {
+	if err != nil {
 		return err
 	}
-	return checkSource(inv, c, req.GetSource())
+	return checkSource(inv, c, req.GetSource(), resp, !req.ValidateOnly)
 }
 
 // importTable imports a table that belongs to no source. name is the name of its file.

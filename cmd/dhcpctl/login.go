@@ -68,6 +68,7 @@ Compare it with the output of this command on a node:
 	f.StringVar(&l.user, "user", "", "account to log in to with a password (default: single sign-on)")
 	f.StringVar(&l.passwordFile, "password-file", "", "file with the password in its first line")
 	f.StringVar(&l.fingerprint, "fingerprint", "", "expected SHA-256 fingerprint of the cluster's authority")
+	cli.Requires(f, "password-file", "user")
 	return l.c
 }
 
@@ -82,6 +83,9 @@ node can be reached, the token is still deleted, and the exit code is not 0.`,
 		Example: "  dhcpctl logout",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
+			if err := inv.CheckVariables(c); err != nil {
+				return err
+			}
 			file, err := contexts.Read(inv.Getenv)
 			if err != nil {
 				return err
@@ -118,6 +122,9 @@ const otherLoginsWait = 2 * time.Second
 const fingerprintCommand = "openssl x509 -in /var/lib/port67/ca.crt -noout -fingerprint -sha256"
 
 func (l *login) run(addresses string) error {
+	if err := l.inv.CheckVariables(l.c); err != nil && addresses == "" {
+		return err
+	}
 	file, err := contexts.Read(l.inv.Getenv)
 	if err != nil {
 		return err
@@ -358,8 +365,8 @@ func (l *login) withPassword(conf *tls.Config) (string, error) {
 // logIn sends a login to the first server that answers, and returns the token.
 func logIn(ctx context.Context, l *invocation.Link, conf *tls.Config, req *adminv1.LoginRequest,
 ) (string, error) {
-	conn, err := grpc.NewClient("passthrough:///"+certs.NodeServerName,
-		grpc.WithTransportCredentials(credentials.NewTLS(conf)), grpc.WithContextDialer(l.DialServers))
+	conn, err := grpc.NewClient("passthrough:///"+certs.NodeServerName, append(invocation.ExplainEncoding(),
+		grpc.WithTransportCredentials(credentials.NewTLS(conf)), grpc.WithContextDialer(l.DialServers))...)
 	if err != nil {
 		return "", err
 	}

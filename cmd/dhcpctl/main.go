@@ -8,6 +8,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"runtime"
@@ -30,7 +31,7 @@ func main() {
 	enableEscapes(os.Stdout)
 	enableEscapes(os.Stderr)
 	os.Exit(run(os.Args[1:], invocation.Terminal{
-		In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv,
+		In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Environ: os.Environ(),
 		Interactive: isTerminal(os.Stdin) && isTerminal(os.Stderr), NotLinux: runtime.GOOS != "linux",
 		OwnsProcess: true,
 	}))
@@ -43,11 +44,11 @@ func run(args []string, term invocation.Terminal) int {
 	inv := invocation.New(term, version())
 	defer inv.Disconnect()
 	root := rootCommand(inv)
-	if slices.ContainsFunc(args, asksForCompletions) {
+	if slices.ContainsFunc(args, cli.AsksForCompletions) { // Cobra keeps completions until the process ends.
 		addCompletions(inv, root)
 	}
-	root.SetArgs(trimAddresses(args))
-	return inv.Explain(root.Execute())
+	_, err := cli.Execute(context.Background(), root, trimAddresses(args))
+	return inv.Explain(err)
 }
 
 // trimAddresses removes the white space that surrounds addresses copied from web pages and spreadsheets.
@@ -88,6 +89,9 @@ dhcpctl status says whether anything is wrong. If one client gets no address, ru
 dhcpctl device with its name or hardware address.
 
 Wherever a command accepts the prefix of a subnet, it also accepts the subnet's name.
+
+An empty argument or flag is refused, except for free texts and for values that clear a
+field. A flag that accepts one value cannot be given again with another value.
 
 Exit codes: 0 success; 1 refused or failed; 2 wrong usage; 3 no quorum, or no node can
 be reached; 4 dhcpctl rehearse found differences.`,

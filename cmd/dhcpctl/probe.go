@@ -103,6 +103,7 @@ server answers.`,
 	f := c.Flags()
 	p.clientLocation.flags(f)
 	f.StringVar(&p.Circuit, "circuit-id", "", "circuit ID that the relay agent adds (option 82), as text")
+	cli.Requires(f, "circuit-id", "relay")
 	f.StringVar(&p.hardware, "hardware", "",
 		"hardware address of the client (default: derived from this machine's address)")
 	f.BoolVar(&p.Bind, "bind", false, "accept the first offer, and release the address at once")

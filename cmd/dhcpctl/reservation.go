@@ -258,7 +258,7 @@ addresses for reservations that are written to the configuration file.`,
 			"  dhcpctl reservation add --address 2001:db8:67::100 --client-id duid:00030001026700000001",
 		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if dropEmpty(r); len(identifiersOf(r)) == 0 {
+			if len(identifiersOf(r)) == 0 {
 				return cli.Usagef(c, "%s: --hardware, --client-id, --circuit-id, --remote-id, --relay-id or "+
 					"--class is required", c.CommandPath())
 			}
@@ -266,6 +266,7 @@ addresses for reservations that are written to the configuration file.`,
 		},
 	}
 	reservationFlags(c.Flags(), r)
+	cli.AllowEmpty(c.Flags(), "address", "hostname", "name", "note", "label", "option")
 	e.AddTo(c.Flags())
 	old.flags(c)
 	return inv.Asks(c)
@@ -364,6 +365,12 @@ value clears a field. --label replaces all labels, and --option all options.
 		},
 	}
 	reservationFlags(c.Flags(), r)
+	cli.AllowEmpty(c.Flags(), "option")
+	for _, f := range reservationapi.Fields() {
+		if _, isSwitch := f.In(r).(*bool); !isSwitch {
+			cli.AllowEmpty(c.Flags(), flagOf(f))
+		}
+	}
 	c.Flags().StringArrayVar(&unlabel, "remove-label", nil, "key of a label to remove; may be repeated")
 	e.AddTo(c.Flags())
 	old.flags(c)

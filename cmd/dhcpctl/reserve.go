@@ -72,6 +72,7 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 	}
 	c.Flags().StringVar(&hostname, "hostname", "",
 		"host name for the client (default: the host name in the lease; empty: none)")
+	cli.AllowEmpty(c.Flags(), "hostname")
 	c.Flags().StringVar(&by, "by", byHardware, "identify the client by hardware, client-id or both")
 	c.Flags().BoolVar(&place, "place", false,
 		"reserve the address for the switch port (circuit ID and remote ID), not for the client")

@@ -45,6 +45,9 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 			if _, err := s.request(c); err != nil {
 				return err
 			}
+			if err := inv.CheckVariables(c); err != nil {
+				return err
+			}
 			if keep < 1 {
 				return cli.Usagef(c, "--keep %d: must be at least 1", keep)
 			}

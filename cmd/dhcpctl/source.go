@@ -27,7 +27,7 @@ func sourceNoun(inv *invocation.Invocation) *cobra.Command {
 A row that equals a manual reservation adopts it, and a row that collides with any other
 reservation is refused. If a refused row has neither a valid address nor a valid
 identifier, nothing is removed. The exit code is 1 if changes wait for a person, or if
-the applied table leaves the source in trouble, as when all or many rows are refused.`,
+the table leaves the source in trouble, as when all or many rows are refused.`,
 			Example: "  dhcpctl source sync netbox --dry-run", Args: cli.Exactly("NAME"),
 		})),
 		ofSource(inv, sourceSync(inv, &cobra.Command{
@@ -147,10 +147,10 @@ func sourceSync(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
 			return err
 		}
 		err = showSourceRows(inv, resp.GetResult(), all, !inv.DryRun, "dhcpctl source accept "+args[0])
-		if err != nil || inv.DryRun {
+		if err != nil {
 			return err
 		}
-		return checkSource(inv, c, args[0])
+		return checkSource(inv, c, args[0], resp.GetResult(), !inv.DryRun)
 	}
 	c.Flags().BoolVar(&all, "all", false, "list all changes, not only the first of each kind")
 	return inv.Changes(c)
@@ -181,17 +181,26 @@ func showSourceRows(inv *invocation.Invocation, resp *adminv1.ImportReservations
 	return invocation.Exit(invocation.ExitRefused)
 }
 
-// checkSource fails if a source is in trouble after its table was applied, so that a job notices.
-func checkSource(inv *invocation.Invocation, c *cobra.Command, name string) error {
-	resp, err := listSources(inv, c, "")
-	if err != nil {
-		return fmt.Errorf("the table was applied, but the status of source %s is unknown: %w", name, err)
-	}
-	for _, s := range resp.GetSources() {
-		if s.GetName() == name && s.GetTrouble() != "" {
-			fmt.Fprintf(inv.Err, "source %s: %s\n", name, s.GetTrouble())
-			return invocation.Exit(invocation.ExitRefused)
+// checkSource fails if a source is in trouble after its table was applied, so that a job notices. After a
+// dry run, it fails if the source would be in trouble.
+func checkSource(inv *invocation.Invocation, c *cobra.Command, name string,
+	table *adminv1.ImportReservationsResponse, applied bool,
+) error {
+	trouble := table.GetTrouble()
+	if applied {
+		resp, err := listSources(inv, c, "")
+		if err != nil {
+			return fmt.Errorf("the table was applied, but the status of source %s is unknown: %w", name, err)
 		}
+		for _, s := range resp.GetSources() {
+			if s.GetName() == name {
+				trouble = s.GetTrouble()
+			}
+		}
+	}
+	if trouble != "" {
+		fmt.Fprintf(inv.Err, "source %s: %s\n", name, trouble)
+		return invocation.Exit(invocation.ExitRefused)
 	}
 	return nil
 }

@@ -57,6 +57,7 @@ func TestSource_TroubleFailsASync(t *testing.T) {
 	}))
 	t.Cleanup(site.Close)
 	_, ctl, deliver := sourceCluster(t, `[{name: cmdb}, {name: netbox, url: "`+site.URL+`"}]`)
+	wantMatch(t, "dry run", ctl(1, "source", "sync", "netbox", "--dry-run"), `netbox: 1 of 1 rows are refused`)
 	wantMatch(t, "sync", ctl(1, "source", "sync", "netbox"), `source netbox: 1 of 1 rows are refused`)
 	deliver(0, "cmdb", "10.71.0.5,02:67:00:00:00:45")
 }

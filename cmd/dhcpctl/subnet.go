@@ -416,6 +416,7 @@ The rest of the text stays as it is. Without --pool, only reserved devices get a
 	f.StringSliceVar(&req.DnsServers, "dns-server", nil, "address of a DNS server; may be repeated")
 	f.StringSliceVar(&req.Relays, "relay", nil, "accept only this relay agent; may be repeated")
 	f.StringVar(&req.LeaseTime, "lease", "", "default and maximum lease time, such as 8h (default: inherited)")
+	cli.AllowEmpty(f, "name", "note")
 	optionFlag(f, options)
 	e.AddTo(f)
 	return inv.Asks(c)

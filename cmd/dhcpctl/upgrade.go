@@ -638,5 +638,7 @@ cluster upgrade run. Use it after you have changed the node files.`,
 	}
 	r.c.Flags().BoolVar(&all, "all", false, "restart all nodes, one at a time")
 	r.flags()
+	cli.Requires(r.c.Flags(), "steady", "all")
+	cli.Requires(r.c.Flags(), "within", "all")
 	return inv.Changes(r.c)
 }

@@ -131,6 +131,7 @@ programs.
 		"allow changes only to leases and reservations in this subnet; may be repeated")
 	c.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this file")
 	c.Flags().BoolVar(&without, "no-password", false, "create an account without a password")
+	cli.Excludes(c.Flags(), "no-password", "password-file")
 	return inv.Changes(c)
 }
 
@@ -172,6 +173,7 @@ takes effect at once: the account's logins, tokens and certificates are refused.
 	c.Flags().StringVar(&role, "role", "", "new role: viewer, operator, editor or administrator")
 	c.Flags().StringSliceVar(&a.Subnets, "subnet", nil,
 		"allow changes only to leases and reservations in this subnet; may be repeated")
+	cli.AllowEmpty(c.Flags(), "subnet")
 	c.Flags().BoolVar(&a.Disabled, "disabled", false, "disable the account; --disabled=false enables it again")
 	return inv.Changes(c)
 }
@@ -314,6 +316,9 @@ Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 						CertificateRequest: csr,
 					})
 				return err
+			}
+			if err := cli.CheckNew(out+".crt", out+".key"); err != nil {
+				return fmt.Errorf("%w with --out", err)
 			}
 			if inv.DryRun {
 				err = ask()
@@ -462,6 +467,7 @@ anybody who has the token can act as this user until the token expires or is rev
 	}
 	c.Flags().StringVar(&role, "role", "", "restrict the token to this role (default: the role of the user)")
 	c.Flags().StringVar(&use, "for", "", "purpose, shown in lists")
+	cli.AllowEmpty(c.Flags(), "for")
 	c.Flags().DurationVar(&valid, "valid-for", 90*24*time.Hour, "how long the token is valid")
 	return inv.Changes(c)
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"port67/cluster"
 	"port67/cluster/logcodec"
@@ -49,7 +50,8 @@ The credentials of administrators, and boot scripts that read labels, then wait 
 dhcpctl cluster recovery confirm, because they may have been withdrawn after the backup.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d init --restore port67.backup --identity backup.key`,
-		Args: noArguments,
+		Args:    noArguments,
+		PreRunE: checkRestoreFlags,
 	}
 	settings := nodeFlags(cmd)
 	file := cmd.Flags().String("config", "", "configuration of the cluster (default: none; use dhcpctl config "+
@@ -300,7 +302,7 @@ does not hold.`,
 		var wrong []error
 		var served []net.Interface // empty without a node file
 		out := cmd.OutOrStdout()
-		if err := expect.complete(cmd, file); err != nil {
+		if err := expect.complete(file); err != nil {
 			return err
 		}
 		// With only --config, --expect or --kea, the node file is checked only if it exists.
@@ -419,6 +421,25 @@ func checkHost(s node.Settings) error {
 			"see: ip address", s.PeerListen))
 	}
 	return errors.Join(wrong...)
+}
+
+// checkRestoreFlags refuses the flags of init that describe a restore, if they would have no effect. These are
+// all flags except for the settings and --config.
+func checkRestoreFlags(cmd *cobra.Command, _ []string) (err error) {
+	source := cmd.Flag("restore").Value.String()
+	info, statErr := os.Stat(source)
+	isFolder := statErr == nil && info.IsDir()
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		isSetting := slices.ContainsFunc(settingKeys(), func(k settingKey) bool { return k.flag() == "--"+f.Name })
+		switch {
+		case isSetting, f.Name == "node", f.Name == "config":
+		case source == "":
+			err = usage(fmt.Errorf("--%s requires --restore: without it, init creates an empty cluster", f.Name))
+		case isFolder && (f.Name == "identity" || f.Name == "passphrase-file"):
+			err = usage(fmt.Errorf("--%s requires a backup: a data folder is not encrypted", f.Name))
+		}
+	})
+	return err
 }
 
 // commandLine returns a port67d command with the given verb and the node flags of cmd, quoted for a shell.

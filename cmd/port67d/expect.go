@@ -36,9 +36,9 @@ func expectFlags(cmd *cobra.Command) *expectJob {
 }
 
 // complete validates the flags, and sets the default of the configuration file.
-func (j *expectJob) complete(cmd *cobra.Command, configuration *string) error {
+func (j *expectJob) complete(configuration *string) error {
 	switch {
-	case j.file == "" && (cmd.Flags().Changed("expect") || j.reservations != ""):
+	case j.file == "" && j.reservations != "":
 		return usage(errors.New("the file of expectations is missing: name it with --expect"))
 	case j.file != "" && *configuration == "":
 		*configuration = filepath.Join(filepath.Dir(j.file), "dhcp.yaml")

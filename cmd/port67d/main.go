@@ -37,10 +37,9 @@ var errUsage = errors.New("wrong usage")
 // execute runs one command line and returns the exit status.
 func execute(ctx context.Context, args []string, out, errOut io.Writer) int {
 	root := rootCommand()
-	root.SetArgs(args)
 	root.SetOut(out)
 	root.SetErr(errOut)
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, err := cli.Execute(ctx, root, args)
 	if queue, ok := root.ErrOrStderr().(*node.LogQueue); ok { // The command has called startLog.
 		errOut = queue
 		defer queue.Flush()
@@ -115,7 +114,11 @@ func nodeFlags(cmd *cobra.Command) func() (node.Settings, error) {
 	file := cmd.Flags().String("node", defaultNodeFile, "node file with the settings of this node; flags "+
 		"override it")
 	for _, k := range settingKeys() {
-		cmd.Flags().String(strings.TrimPrefix(k.flag(), "--"), "", k.help())
+		name := strings.TrimPrefix(k.flag(), "--")
+		cmd.Flags().String(name, "", k.help())
+		if k.mayBeEmpty {
+			cli.AllowEmpty(cmd.Flags(), name)
+		}
 	}
 	return func() (node.Settings, error) {
 		src := settingsSource{

@@ -35,7 +35,9 @@ type settingKey struct {
 	preset  string // the default, written like the example; empty if there is none
 	unset   string // behaviour without a value, if there is no default
 	list    bool
-	take    func(s *node.Settings, word rawValue) error
+	// mayBeEmpty means that an empty flag or variable is a valid list, which overrides that of the file.
+	mayBeEmpty bool
+	take       func(s *node.Settings, word rawValue) error
 }
 
 // help returns the help text of the key's flag.
@@ -461,7 +463,7 @@ func certificateKeys(path func(func(*node.Settings) *string) func(*node.Settings
 			take: path(func(s *node.Settings) *string { return &s.SiteKey })},
 		{path: "admin.names", text: "further DNS names of this node, for its certificate from the cluster; " +
 			"login links use the first name", value: "DNS names", example: "dhcp.example.org", unset: "none",
-			list: true, take: takeAdminNames},
+			list: true, mayBeEmpty: true, take: takeAdminNames},
 	}
 }
 
@@ -603,7 +605,7 @@ func signInKeys() []settingKey {
 			take: text(func(o *sso.Options) *string { return &o.Person })},
 		{path: "sign-in.scopes", text: "single sign-on: scopes to request besides openid",
 			value: "list of scopes", example: "groups",
-			preset: "profile,email", list: true, take: func(s *node.Settings, word rawValue) error {
+			preset: "profile,email", list: true, mayBeEmpty: true, take: func(s *node.Settings, word rawValue) error {
 				s.SignIn.Scopes = word.values
 				return nil
 			}},

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/configfile"
 )
@@ -21,6 +22,7 @@ type Flags struct {
 // AddTo adds the flags of an edit.
 func (e *Flags) AddTo(f *pflag.FlagSet) {
 	f.StringVar(&e.Comment, "comment", "", "reason for the change, shown by config history or audit list")
+	cli.AllowEmpty(f, "comment")
 	f.Uint64Var(&e.expected, "expect-revision", 0, "fail if the configuration is not at this revision")
 }
 

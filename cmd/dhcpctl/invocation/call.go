@@ -1,6 +1,7 @@
 package invocation
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -24,6 +25,9 @@ func (inv *Invocation) Dial(c *cobra.Command) (*grpc.ClientConn, error) {
 	if inv.conn != nil {
 		return inv.conn, nil
 	}
+	if err := inv.CheckVariables(c); err != nil {
+		return nil, err
+	}
 	if err := inv.applyContext(c); err != nil {
 		return nil, err
 	}
@@ -33,7 +37,7 @@ func (inv *Invocation) Dial(c *cobra.Command) (*grpc.ClientConn, error) {
 		}
 		inv.Link.Servers = nil // Ignore the servers from the environment.
 	}
-	if err := inv.Link.checkServers(c); err != nil {
+	if err := cmp.Or(inv.Link.checkServers(c), inv.Link.checkCredentials(c)); err != nil {
 		return nil, err
 	}
 	conn, err := inv.Link.Connect(inv.preference(c)...)

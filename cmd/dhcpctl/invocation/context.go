@@ -2,6 +2,7 @@ package invocation
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -9,6 +10,22 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 )
+
+// CheckVariables returns a usage error if a variable that chooses the cluster is set but empty, and nothing
+// else chooses one. The command would reach the default cluster instead.
+func (inv *Invocation) CheckVariables(c *cobra.Command) error {
+	variables := []string{"PORT67_CONTEXT", "DHCPCTL_SERVER", "DHCPCTL_SOCKET"}
+	if slices.ContainsFunc([]string{"context", "server", "socket"}, c.Flags().Changed) ||
+		slices.ContainsFunc(variables, func(name string) bool { return inv.Getenv(name) != "" }) {
+		return nil
+	}
+	for _, name := range variables {
+		if slices.Contains(inv.Environ, name+"=") {
+			return cli.Usagef(c, "%s is set but empty: give it a value, or unset it to use the default cluster", name)
+		}
+	}
+	return nil
+}
 
 // applyContext fills in the connection settings that the command line omits. It uses the context given with
 // --context. Without that flag, and if the environment names no node, it uses PORT67_CONTEXT or the default

@@ -23,9 +23,10 @@ type Terminal struct {
 	In          io.Reader
 	Out, Err    io.Writer
 	Getenv      func(string) string
-	Interactive bool // a user is present and can answer prompts
-	NotLinux    bool // no node can run on this machine
-	OwnsProcess bool // nothing else runs in this process, so a command may tune the garbage collector
+	Environ     []string // NAME=VALUE for each variable, so that an empty variable differs from an unset one
+	Interactive bool     // a user is present and can answer prompts
+	NotLinux    bool     // no node can run on this machine
+	OwnsProcess bool     // nothing else runs in this process, so a command may tune the garbage collector
 }
 
 // Invocation holds the state of one run of dhcpctl: its terminal, its shared flags, and its connection.
@@ -81,6 +82,9 @@ func (inv *Invocation) Reads(c *cobra.Command) *cobra.Command {
 
 // CheckFlags validates the global flags before a command runs.
 func (inv *Invocation) CheckFlags(c *cobra.Command) error {
+	if c.Flags().Changed("cert") && !c.Flags().Changed("token-file") {
+		inv.Link.Token = "" // A token from the environment would take precedence over the flag.
+	}
 	if inv.Timeout < 0 {
 		return &cli.UsageError{Text: fmt.Sprintf("--timeout %v: must not be negative", inv.Timeout),
 			Command: "dhcpctl"}

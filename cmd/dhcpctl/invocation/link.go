@@ -107,7 +107,8 @@ func (l *Link) Connect(more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	options = append(options, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dialer),
 		grpc.WithUserAgent("dhcpctl/"+l.version),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax)))
-	return grpc.NewClient("passthrough:///port67", slices.Concat(options, more, noticeLostAnswers())...)
+	options = slices.Concat(options, ExplainEncoding(), more, noticeLostAnswers())
+	return grpc.NewClient("passthrough:///port67", options...)
 }
 
 // To returns a link to another node, with the same certificate or token.
@@ -162,6 +163,17 @@ func (l *Link) checkServers(c *cobra.Command) error {
 	for _, s := range l.Servers {
 		if _, _, err := net.SplitHostPort(s); err != nil {
 			return cli.Usagef(c, "--server %s: must be HOST:PORT, as in n1.example.org:6702", s)
+		}
+	}
+	return nil
+}
+
+// checkCredentials returns a usage error if the command line has credentials for the local socket. The
+// command would run with the rights of the socket instead.
+func (l *Link) checkCredentials(c *cobra.Command) error {
+	for _, flag := range []string{"token-file", "cert", "key", "ca"} {
+		if len(l.Servers) == 0 && c.Flags().Changed(flag) {
+			return cli.Usagef(c, "--%s has no effect on the local socket: give --server, or leave it out", flag)
 		}
 	}
 	return nil

@@ -80,10 +80,11 @@ type importJob struct {
 	at time.Time
 
 	report  importer.Report
-	made    *config.Config // the converted configuration
-	source  string         // the text of made
-	nothing error          // why made would assign no addresses; nil if it would assign some
-	takes   uint64         // number of leases that were imported, or would be
+	made    *config.Config   // the converted configuration
+	planned *config.Compiled // made, if a dry run has left the cluster without it
+	source  string           // the text of made
+	nothing error            // why made would assign no addresses; nil if it would assign some
+	takes   uint64           // number of leases that were imported, or would be
 }
 
 // now returns the time at which lease files are read, in seconds since 1970.

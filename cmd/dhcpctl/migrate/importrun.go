@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path"
 	"path/filepath"
@@ -31,6 +32,7 @@ import (
 	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/devicetable"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
@@ -71,8 +73,10 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 	if k.config == "" && (k.apply || k.out+k.devices != "") {
 		return cli.Usagef(c, "%s: --apply, --out and --reservations require FILE", c.CommandPath())
 	}
-	if k.config == "" && len(k.hosts) > 0 {
-		return cli.Usagef(c, "%s: --hosts requires FILE", c.CommandPath())
+	for _, flag := range []string{"hosts", "server-duid", "comment", "expect-revision"} {
+		if k.config == "" && c.Flags().Changed(flag) {
+			return cli.Usagef(c, "%s: --%s requires FILE", c.CommandPath(), flag)
+		}
 	}
 	if inv.OwnsProcess {
 		defer debug.SetGCPercent(debug.SetGCPercent(importGarbage))
@@ -261,6 +265,9 @@ func readMemfile(memfile string, to *importer.Leases) error {
 // applyImport writes the output files, applies the configuration and imports the leases, as the flags
 // request.
 func applyImport(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *importer.Leases) error {
+	if err := cli.CheckNew(k.devices, k.out); err != nil {
+		return err
+	}
 	if k.devices != "" && !inv.DryRun {
 		var file strings.Builder
 		if err := devicetable.Write(&file, k.records); err != nil {
@@ -284,6 +291,9 @@ func applyImport(inv *invocation.Invocation, c *cobra.Command, k *importJob, lea
 		name := filepath.Base(k.config) + " of " + k.server
 		if err := configchange.Apply(inv, c, &k.edit, name, k.source); err != nil {
 			return err
+		}
+		if inv.DryRun && len(k.leases) > 0 {
+			k.planned, _ = config.Compile(k.made) // The node has found no problem.
 		}
 	}
 	if len(k.leases) > 0 {
@@ -378,6 +388,9 @@ func (k *importJob) await(call *importCall) error {
 	call.ended.Wait()
 	for i, r := range call.resp.GetResults() {
 		l := &call.page[i]
+		if k.planned != nil {
+			judgeSubnet(k.planned, l.Addr, r)
+		}
 		k.report.Had(importer.LeaseKind, importer.Place{File: l.File, Line: l.Line}, r.GetTaken())
 		if r.GetTaken() {
 			k.takes++
@@ -389,6 +402,17 @@ func (k *importJob) await(call *importCall) error {
 		})
 	}
 	return call.err
+}
+
+// judgeSubnet corrects the result of a dry run for the lease of a. The node has judged the lease by its own
+// subnets, but the real run applies the configuration planned first.
+func judgeSubnet(planned *config.Compiled, a netip.Addr, r *adminv1.ImportedResult) {
+	if _, served := planned.SubnetOf(a); !served {
+		r.Taken = false
+		r.Reason = storage.WhyNoSubnet
+	} else if r.GetReason() == storage.WhyNoSubnet {
+		r.Taken = true
+	}
 }
 
 // importedLease converts a lease to its API form. now is in seconds since 1970.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -65,4 +66,14 @@ func Between(least int, names ...string) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// CheckNew returns an error if one of the files that a command would create exists. It skips empty names.
+func CheckNew(names ...string) error {
+	for _, name := range names {
+		if _, err := os.Lstat(name); err == nil {
+			return fmt.Errorf("%s: the file already exists: remove it, or choose another name", name)
+		}
+	}
+	return nil
 }
