@@ -96,7 +96,6 @@ func importCSV(inv *invocation.Invocation) *cobra.Command {
 	f.StringVar(&subnet, "subnet", "", "subnet for rows that contain neither an address nor a subnet")
 	f.StringVar(&source, "source", "", "reservation source whose complete table this is")
 	f.StringVar(&accept, "accept", "", "digest of the removals that exceed max-removals of the source")
-	cli.Requires(f, "accept", "source")
 	f.StringArrayVar(&named, "column", nil, "meaning of a column, as FIELD=HEADING; bmc.FIELD=HEADING is for a "+
 		"further reservation")
 	f.BoolVar(&apply, "apply", false, "make the changes")
