@@ -184,10 +184,8 @@ func TestInputs_HaveAnEffect(t *testing.T) {
 			}
 		})
 	}
-	const manyAnswers = "it limits a list of answers, and the recorder's is shorter"
 	intended := doctest.Exceptions{
-		"* --count":         manyAnswers,
-		"* --limit":         manyAnswers,
+		"* --count":         "it limits a stream of answers, and the recorder sends only one",
 		"lease reserve --*": "the command ends at the recorder's empty lease",
 	}
 	for _, wrong := range intended.Judge(found) {
