@@ -37,8 +37,8 @@ func TestREST_RecordRevision(t *testing.T) {
 				t.Errorf("%s, %v with an old revision: got %s, want a refusal", address, c, text)
 			}
 		}
-		for _, method := range []string{"PATCH", "DELETE"} {
-			_, text := n.ask(t, ada, method, path+"?old_device_gone=true&record_revision="+stale, "")
+		for method, query := range map[string]string{"PATCH": "?old_device_gone=true&", "DELETE": "?"} {
+			_, text := n.ask(t, ada, method, path+query+"record_revision="+stale, "")
 			if !strings.Contains(text, "meantime") {
 				t.Errorf("%s %s without fields, with an old revision: got %s, want a refusal", method, address, text)
 			}
@@ -85,9 +85,12 @@ func TestREST_GuardsInTheURL(t *testing.T) {
 		{"DELETE", inFile + "?record_revision=7", "", "meantime"},
 		{"DELETE", inFile, `{"record_revision":"7"}`, "meantime"},
 		{"DELETE", inFile, `{"validateOnly":true}`, `"revision":`},
-		// A script may add the same parameters to every call, including calls that have no such guard.
+		// A script may add the same parameters to every call, including calls that change nothing.
 		{"POST", "/v1/config:diff?validate_only=true", source, `"changes":`},
-		{"DELETE", "/v1/accounts/bob?validate_only=true&expected_revision=7", "", `"tokens":`},
+		{"DELETE", "/v1/accounts/bob?validate_only=true&expected_revision=7", "", "no such field"},
+		{"DELETE", "/v1/accounts/bob", `{"name":"ada"}`, `the path says \"bob\", but the body says \"ada\"`},
+		{"POST", "/v1/leases:clearDeclined", `{"address":""}`, "address: empty"},
+		{"POST", "/v1/leases:clearDeclined", "null", "not a JSON object"},
 	} {
 		if _, text := n.ask(t, ada, c.method, c.path, c.body); !strings.Contains(text, c.want) {
 			t.Errorf("%s %s: got %s, want %s", c.method, c.path, text, c.want)

@@ -22,7 +22,8 @@ func newREST(api *grpc.ClientConn) (http.Handler, error) {
 		runtime.HTTPError(r.Context(), mux, json, w, r, err)
 	}
 	mux = runtime.NewServeMux(
-		runtime.WithMiddlewares(withoutResends(refuse), withGuards(refuse)),
+		runtime.WithMiddlewares(withoutResends(refuse), withEveryInput(refuse)),
+		runtime.WithDisablePathLengthFallback(), // It would answer a POST from curl -d like a GET.
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, json),
 		runtime.WithMarshalerOption(eventStream, &eventWriter{json}),
 		runtime.WithIncomingHeaderMatcher(func(string) (string, bool) { return "", false }),
