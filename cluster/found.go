@@ -21,6 +21,7 @@ import (
 	"port67/cluster/trust"
 	"port67/internal/feature"
 	"port67/storage"
+	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/disk"
 	"port67/storage/lease"
@@ -79,7 +80,7 @@ func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.S
 	now := time.Now()
 	founded.ClusterID = uuid.NewString()
 	founded.Node = storage.NodeID(uuid.NewString())
-	founded.AdminName = "first"
+	founded.AdminName = access.FirstAdministrator
 	authority, err := trust.NewAuthority(founded.ClusterID, now)
 	if err != nil {
 		return FoundResult{}, err

@@ -31,8 +31,8 @@ import (
 var errNotLeader = errors.New("another node is the leader")
 
 // CreateToken returns a single-use token with which one new node can join within validFor. The cluster stores
-// only the token's hash.
-func (n *Node) CreateToken(ctx context.Context, validFor time.Duration) (string, error) {
+// only the token's hash. makers is as in storage.Token.
+func (n *Node) CreateToken(ctx context.Context, validFor time.Duration, makers ...string) (string, error) {
 	if validFor <= 0 || validFor > 30*24*time.Hour {
 		return "", fmt.Errorf("%w: a join token cannot be valid for %v: use a duration between 1s and 720h",
 			storage.ErrRefused, validFor)
@@ -53,6 +53,7 @@ func (n *Node) CreateToken(ctx context.Context, validFor time.Duration) (string,
 	r, err := n.Propose(ctx, storage.AddToken{
 		Hash:    token.Hash(),
 		Expires: now.Add(lease.Seconds(validFor / time.Second)),
+		Makers:  makers,
 	})
 	if err != nil {
 		return "", err

@@ -203,10 +203,12 @@ func (s *State) addToken(c AddToken) Result {
 		return refuse(BadToken, "the token already exists")
 	case c.Expires <= s.clock || c.Expires == lease.Never:
 		return refuse(BadToken, "the token has already expired, or has no expiry time")
+	case slices.ContainsFunc(c.Makers, s.lacksRights):
+		return refuse(BadToken, "the account that creates the token has lost its rights")
 	case len(s.tokens) >= tokensMax:
 		return refuse(BadToken, "too many tokens are valid; wait until some expire")
 	}
-	s.tokens = slices.Insert(s.tokens, i, Token{Hash: c.Hash, Expires: c.Expires})
+	s.tokens = slices.Insert(s.tokens, i, Token{Hash: c.Hash, Expires: c.Expires, Makers: slices.Clone(c.Makers)})
 	s.settled.changed()
 	return Result{}
 }
@@ -228,9 +230,25 @@ func (s *State) useToken(c UseToken) Result {
 	return Result{}
 }
 
+// lacksRights reports whether the named account exists, and may not create join tokens.
+func (s *State) lacksRights(name string) bool {
+	a, there := s.access.Account(name)
+	return there && !a.Administers()
+}
+
+// endTokensOf removes the unspent join tokens that an account has created.
+func (s *State) endTokensOf(maker string) {
+	s.endTokens(func(t Token) bool { return t.UsedBy == "" && slices.Contains(t.Makers, maker) })
+}
+
 func (s *State) pruneTokens() {
+	s.endTokens(func(t Token) bool { return t.Expires <= s.clock })
+}
+
+// endTokens removes the join tokens for which the function returns true.
+func (s *State) endTokens(which func(Token) bool) {
 	n := len(s.tokens)
-	s.tokens = slices.DeleteFunc(s.tokens, func(t Token) bool { return t.Expires <= s.clock })
+	s.tokens = slices.DeleteFunc(s.tokens, which)
 	if len(s.tokens) != n {
 		s.settled.changed()
 	}
@@ -242,8 +260,12 @@ func (s *State) changeAccess(c Command) Result {
 	switch c := c.(type) {
 	case PutAccount:
 		why, refusal = s.access.Put(c.Expected, c.Account), BadAccount
+		if why == "" && !c.Account.Administers() {
+			s.endTokensOf(c.Account.Name)
+		}
 	case DeleteAccount:
 		s.access.Delete(c.Name)
+		s.endTokensOf(c.Name)
 	case AddAPIToken:
 		why, refusal = s.access.Add(s.clock, c.Token), BadToken
 	case RevokeAPIToken:

@@ -92,15 +92,15 @@ func TestSetBuckets(t *testing.T) {
 func TestTokens(t *testing.T) {
 	w := newWorld(t, nil)
 	expires := w.s.clock + 100
-	w.must(AddToken{[32]byte{1}, expires})
-	w.must(AddToken{[32]byte{1}, expires}) // proposed twice
-	w.want(BadToken, AddToken{[32]byte{2}, w.s.clock})
+	w.must(AddToken{Hash: [32]byte{1}, Expires: expires})
+	w.must(AddToken{Hash: [32]byte{1}, Expires: expires}) // proposed twice
+	w.want(BadToken, AddToken{Hash: [32]byte{2}, Expires: w.s.clock})
 	w.want(BadToken, UseToken{[32]byte{2}, node(nodeB)})
 	w.want(WrongLevel, UseToken{[32]byte{1}, node(nodeB, func(n *Node) { n.Level = 0 })})
 	w.must(UseToken{[32]byte{1}, node(nodeB)})
 	w.must(UseToken{[32]byte{1}, node(nodeB)})
 	w.want(BadToken, UseToken{[32]byte{1}, node("node-c")})
-	w.want(BadToken, AddToken{[32]byte{1}, expires})
+	w.want(BadToken, AddToken{Hash: [32]byte{1}, Expires: expires})
 	if due, ok := w.view().NextDue(); !ok || due != expires {
 		t.Errorf("next due at %d, %t; want %d, when the token expires", due, ok, expires)
 	}

@@ -259,6 +259,7 @@ type (
 	AddToken struct {
 		Hash    [32]byte
 		Expires lease.Instant
+		Makers  []string // as in Token (level 11)
 	}
 
 	// UseToken spends a token for a node. It is refused if the token is unknown, spent or expired.

@@ -118,6 +118,13 @@ func writeTokens(s *State, b []byte) []byte {
 		b = append(b, t.Hash[:]...)
 		b = binary.AppendVarint(b, int64(t.Expires))
 		b = appendText(b, t.UsedBy)
+		if s.before(feature.Makers) {
+			continue
+		}
+		b = binary.AppendUvarint(b, uint64(len(t.Makers)))
+		for _, name := range t.Makers {
+			b = appendText(b, name)
+		}
 	}
 	return b
 }
@@ -127,6 +134,11 @@ func parseTokens(s *State, p *parser) {
 		var t Token
 		copy(t.Hash[:], p.take(uint64(len(t.Hash))))
 		t.Expires, t.UsedBy = lease.Instant(p.varint()), NodeID(p.text())
+		if !s.before(feature.Makers) {
+			for range p.count() {
+				t.Makers = append(t.Makers, p.text())
+			}
+		}
 		s.tokens = append(s.tokens, t)
 	}
 }
@@ -212,16 +224,25 @@ func writeAccess(s *State, b []byte) []byte {
 		b = append(b, t.Hash[:]...)
 		b = appendText(appendText(b, t.Account), t.Name)
 		b = appendBool(append(b, byte(t.Role)), t.Session)
+		flags := len(b) - 1
 		if t.Authority != [32]byte{} {
-			b[len(b)-1] |= tokenHasAuthority
+			b[flags] |= tokenHasAuthority
 			b = append(b, t.Authority[:]...)
+		}
+		if t.Parent != [32]byte{} {
+			b[flags] |= tokenHasParent
+			b = append(b, t.Parent[:]...)
 		}
 		b = binary.AppendVarint(binary.AppendVarint(b, int64(t.Created)), int64(t.Expires))
 	}
 	return b
 }
 
-const tokenHasAuthority = 2 // a flag in the byte of Token.Session: Token.Authority follows (level 5)
+// The flags in the byte of Token.Session.
+const (
+	tokenHasAuthority = 2 // Token.Authority follows (level 5)
+	tokenHasParent    = 4 // Token.Parent follows (level 11)
+)
 
 func parseAccess(s *State, p *parser) {
 	var accounts []access.Account
@@ -241,6 +262,9 @@ func parseAccess(s *State, p *parser) {
 		flags := p.octet()
 		if t.Session = flags&1 != 0; flags&tokenHasAuthority != 0 {
 			copy(t.Authority[:], p.take(uint64(len(t.Authority))))
+		}
+		if flags&tokenHasParent != 0 {
+			copy(t.Parent[:], p.take(uint64(len(t.Parent))))
 		}
 		t.Created, t.Expires = lease.Instant(p.varint()), lease.Instant(p.varint())
 		tokens = append(tokens, t)

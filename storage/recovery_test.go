@@ -192,7 +192,7 @@ func TestRevive_EndsOnAnOperatorsWord(t *testing.T) {
 // is kept.
 func TestRevive_KeepsWhatIsNotOfTheOldCluster(t *testing.T) {
 	old := newWorld(t, modelConfig())
-	old.must(AddToken{[32]byte{1}, old.s.clock + 100})
+	old.must(AddToken{Hash: [32]byte{1}, Expires: old.s.clock + 100})
 	v := revived(t, old.snapshot()).view()
 	if v.ClusterID() != "another" || len(v.Nodes()) != 1 || len(v.Tokens()) != 0 {
 		t.Errorf("cluster %s of %v with tokens %v", v.ClusterID(), v.Nodes(), v.Tokens())

@@ -236,7 +236,7 @@ func TestFreeze_KeepsWhatWas_P14(t *testing.T) {
 	w.must(selecting(2, "10.67.0.13"))
 	w.must(PutNode{node(nodeB)})
 	w.must(DrainNode{ID: nodeA, Drained: true})
-	w.must(AddToken{[32]byte{1}, w.s.clock + 100})
+	w.must(AddToken{Hash: [32]byte{1}, Expires: w.s.clock + 100})
 	w.must(UseToken{[32]byte{1}, node(nodeB)})
 	w.must(Decline{Addr: addr("10.67.0.13"), Key: client(2).Key})
 	then(otherPool)(w)
@@ -283,7 +283,7 @@ func randomCommand(r *rand.Rand, w *world) Command {
 	case k < 34:
 		return DeleteLease{Addr: a}
 	case k < 36:
-		return AddToken{[32]byte{byte(r.Intn(4))}, w.s.clock + lease.Instant(r.Intn(1000))}
+		return AddToken{Hash: [32]byte{byte(r.Intn(4))}, Expires: w.s.clock + lease.Instant(r.Intn(1000))}
 	case k < 37:
 		return UseToken{[32]byte{byte(r.Intn(4))}, node(nodeB)}
 	case k < 38:

@@ -188,6 +188,9 @@ type Token struct {
 	Hash    [32]byte
 	Expires lease.Instant
 	UsedBy  NodeID // empty: not spent
+	// Makers names the accounts whose rights have created the token. The token ends when one of them is deleted
+	// or loses these rights. The slice is never changed.
+	Makers []string
 }
 
 // declineRecord is one DHCPDECLINE that was honoured.

@@ -224,6 +224,7 @@ func (d *decoder) clusterCommand(m *raftlogv1.Command) storage.Command {
 		d.check("AddToken", k.AddToken)
 		return storage.AddToken{
 			Hash: d.hash(k.AddToken.Hash), Expires: lease.Instant(k.AddToken.Expires),
+			Makers: words(k.AddToken.Makers),
 		}
 	case *raftlogv1.Command_UseToken:
 		d.check("UseToken", k.UseToken)
@@ -306,6 +307,9 @@ func (d *decoder) accessCommand(m *raftlogv1.Command) storage.Command {
 		}
 		if len(c.Authority) > 0 {
 			t.Authority = d.hash(c.Authority)
+		}
+		if len(c.Parent) > 0 {
+			t.Parent = d.hash(c.Parent)
 		}
 		return storage.AddAPIToken{Token: t}
 	case *raftlogv1.Command_RevokeApiToken:

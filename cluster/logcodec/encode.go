@@ -147,7 +147,7 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 	case storage.AddToken:
 		m.Kind = &raftlogv1.Command_AddToken{AddToken: &raftlogv1.AddToken{
-			Hash: c.Hash[:], Expires: int64(c.Expires),
+			Hash: c.Hash[:], Expires: int64(c.Expires), Makers: list(c.Makers),
 		}}
 	case storage.UseToken:
 		m.Kind = &raftlogv1.Command_UseToken{UseToken: &raftlogv1.UseToken{
@@ -240,6 +240,9 @@ func (e *encoder) accessCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 		if t.Authority != [32]byte{} {
 			m.GetAddApiToken().Authority = t.Authority[:]
+		}
+		if t.Parent != [32]byte{} {
+			m.GetAddApiToken().Parent = t.Parent[:]
 		}
 	case storage.RevokeAPIToken:
 		m.Kind = &raftlogv1.Command_RevokeApiToken{RevokeApiToken: &raftlogv1.RevokeAPIToken{Hash: c.Hash[:]}}

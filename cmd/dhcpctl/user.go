@@ -183,9 +183,8 @@ func userDelete(inv *invocation.Invocation) *cobra.Command {
 		Use: "delete NAME", Short: "Delete an account",
 		Long: `Delete an account with its tokens and certificates.
 
-port67d init creates a certificate for the first administrator. Do not delete an account
-with the same name as that certificate, because the certificate then has full access.
-Disable the account instead.`,
+The account first cannot be deleted, because it limits the certificate that port67d init
+creates. Disable that account instead.`,
 		Example: "  dhcpctl user delete ada",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -202,3 +202,10 @@ const (
 	// have been withdrawn after the backup.
 	CautiousRestore = 11
 )
+
+// Level 11.
+const (
+	// Makers stores which token has created a login, and which accounts have created a join token, so that the
+	// login and the join token end with them.
+	Makers = 11
+)

@@ -33,8 +33,9 @@ type accountSite struct {
 	addr      string
 }
 
-func newAccountSite(t *testing.T) *accountSite {
-	c := admintest.Sample(t)
+func newAccountSite(t *testing.T) *accountSite { return accountSiteOf(t, admintest.Sample(t)) }
+
+func accountSiteOf(t *testing.T, c *admintest.Cluster) *accountSite {
 	a := &accountSite{
 		t:         t,
 		cluster:   c,

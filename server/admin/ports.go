@@ -59,7 +59,7 @@ type Cluster interface {
 	Compare(ctx context.Context) (index uint64, digests map[storage.NodeID][32]byte,
 		levels map[storage.NodeID]uint32)
 	// CreateToken returns a single-use token with which a new node can join within validFor.
-	CreateToken(ctx context.Context, validFor time.Duration) (string, error)
+	CreateToken(ctx context.Context, validFor time.Duration, makers ...string) (string, error)
 	// SignAccount issues a client certificate for an account. csr is in DER, and the result is in PEM.
 	SignAccount(csr []byte, account string, validFor time.Duration) ([]byte, error)
 	// RemoveNode removes a member, first from the Raft configuration and then from the replicated state.

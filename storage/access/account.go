@@ -36,6 +36,10 @@ func (r Role) String() string {
 	return "nobody"
 }
 
+// FirstAdministrator is the name in the certificate that a new cluster creates. The certificate has the rights
+// of the account with this name, or all rights if there is no such account.
+const FirstAdministrator = "first"
+
 // Account is a person or a program that may call the admin API.
 type Account struct {
 	Name string
@@ -86,6 +90,11 @@ func ValidName(name string) bool {
 	return name != "" && len(name) <= nameLenMax
 }
 
+// Administers reports whether the account may make every call.
+func (a *Account) Administers() bool {
+	return a.Role == Administrator && len(a.Subnets) == 0 && !a.Disabled
+}
+
 func (a Account) clone() Account {
 	a.Subnets = slices.Clone(a.Subnets)
 	return a
@@ -106,6 +115,9 @@ type Token struct {
 	// Authority is the SHA-256 of the authority's certificate, if Hash is that of a client certificate. It is
 	// zero for other tokens, and for certificates from before level 5.
 	Authority [32]byte
+	// Parent is the Hash of the token that has created the link of this login. The login ends with that token.
+	// It is zero for other tokens, and before level 11.
+	Parent [32]byte
 }
 
 // IsCertificate reports whether t is known to be a client certificate.

@@ -121,7 +121,7 @@ func (b *Book) Put(expected uint64, a Account) string {
 	return ""
 }
 
-// end removes the tokens for which the function returns true.
+// end removes the tokens for which the function returns true, and the logins that they have created.
 func (b *Book) end(which func(*Token) bool) {
 	kept := make([]Token, 0, len(b.tokens))
 	for i := range b.tokens {
@@ -130,6 +130,25 @@ func (b *Book) end(which func(*Token) bool) {
 		}
 	}
 	b.setTokens(kept)
+	b.endOrphans()
+}
+
+// endOrphans removes the logins whose parent has ended.
+func (b *Book) endOrphans() {
+	for i := range b.tokens {
+		if b.isOrphan(&b.tokens[i]) {
+			b.end(b.isOrphan)
+			return
+		}
+	}
+}
+
+func (b *Book) isOrphan(t *Token) bool {
+	if t.Parent == [32]byte{} {
+		return false
+	}
+	_, there := b.findToken(t.Parent)
+	return !there
 }
 
 // Delete removes an account and its tokens. It is idempotent.
@@ -153,6 +172,8 @@ func (b *Book) Add(now lease.Instant, t Token) string {
 		return "the token already exists"
 	case !there:
 		return "there is no account " + t.Account
+	case b.isOrphan(&t):
+		return "the token that has created the link was revoked"
 	case t.Role < Viewer || t.Role > Administrator:
 		return "no such role"
 	case len(t.Name) > nameLenMax || strings.ContainsFunc(t.Name, func(r rune) bool { return r < ' ' }):
@@ -170,6 +191,7 @@ func (b *Book) Add(now lease.Instant, t Token) string {
 	}
 	i, _ = b.findToken(t.Hash)
 	b.setTokens(slices.Insert(slices.Clone(b.tokens), i, t))
+	b.endOrphans() // The parent may have been the oldest session.
 	return ""
 }
 

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/feature"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
@@ -144,7 +145,7 @@ func (s *Service) Login(ctx context.Context, req *adminv1.LoginRequest) (*adminv
 		}
 		return nil, err
 	}
-	secret, t, err := s.begin(ctx, a, "")
+	secret, t, err := s.begin(ctx, a, "", nil)
 	if err != nil {
 		return nil, err
 	}
@@ -159,11 +160,18 @@ func (s *Service) lacksAccounts() bool {
 }
 
 // begin creates a login and returns its secret and token. person names the account's user, and is empty for
-// the account's owner.
-func (s *Service) begin(ctx context.Context, a access.Account, person string) (string, access.Token, error) {
-	secret, t, err := s.addToken(ctx, access.Token{
-		Account: a.Name, Name: person, Role: a.Role, Session: true,
-	}, loginTime)
+// the account's owner. parent is the token that has created the link of the login, or nil.
+func (s *Service) begin(ctx context.Context, a access.Account, person string, parent *access.Token,
+) (string, access.Token, error) {
+	t := access.Token{Account: a.Name, Name: person, Role: a.Role, Session: true}
+	valid := loginTime
+	if parent != nil {
+		valid = min(valid, s.TimeLeft(parent))
+	}
+	if parent != nil && s.Cluster.Level() >= feature.Makers {
+		t.Parent = parent.Hash
+	}
+	secret, t, err := s.addToken(ctx, t, valid)
 	if errors.Is(err, storage.ErrNoLeader) {
 		return "", t, errNoLogin()
 	}
@@ -200,7 +208,7 @@ func (s *Service) Enter(ctx context.Context, person, name string) (string, error
 	if s.waitingCredentials().HasSignOn(&a) {
 		return "", &sso.Refusal{Code: http.StatusForbidden, Text: ErrUnconfirmed("single sign-on").Error()}
 	}
-	secret, _, err := s.begin(ctx, a, person)
+	secret, _, err := s.begin(ctx, a, person, nil)
 	return secret, err
 }
 
@@ -407,6 +415,10 @@ func (s *Service) DeleteAccount(ctx context.Context, req *adminv1.DeleteAccountR
 	a, err := s.account(ctx, req.GetName())
 	if err != nil {
 		return nil, err
+	}
+	if a.Name == access.FirstAdministrator {
+		return nil, api.ErrState("STATE", a.Name, "the account "+a.Name+" cannot be deleted, because the certificate "+
+			"admin.crt would then have all rights: disable the account instead")
 	}
 	resp := &adminv1.DeleteAccountResponse{Account: accountOf(&a)}
 	s.Cluster.Read(func(v storage.View) {

@@ -135,8 +135,13 @@ func (s *Service) RevokeAPIToken(ctx context.Context, req *adminv1.RevokeAPIToke
 	default:
 		return nil, api.ErrField("id", "%q is ambiguous: give more digits", req.GetId())
 	}
-	if !req.GetValidateOnly() {
-		_, err = s.Propose(ctx, "token "+found[0].ID(), storage.RevokeAPIToken{Hash: found[0].Hash})
+	resp := &adminv1.RevokeAPITokenResponse{ApiToken: s.tokenOf(&found[0])}
+	if req.GetValidateOnly() {
+		return resp, nil
 	}
-	return &adminv1.RevokeAPITokenResponse{ApiToken: s.tokenOf(&found[0])}, err
+	if err := s.endPossibleChildren(ctx, &found[0]); err != nil {
+		return nil, err
+	}
+	_, err = s.Propose(ctx, "token "+found[0].ID(), storage.RevokeAPIToken{Hash: found[0].Hash})
+	return resp, err
 }

@@ -132,7 +132,7 @@ func (s *Service) follow(ctx context.Context, words string) (*adminv1.LoginRespo
 	if !origin.holds(book) {
 		return nil, s.refuseLink(ctx, outdated)
 	}
-	token, t, err := s.begin(ctx, a, origin.login.Name)
+	token, t, err := s.begin(ctx, a, origin.login.Name, origin.credential)
 	if err != nil {
 		return nil, err
 	}
@@ -221,6 +221,21 @@ func makersOf(t *access.Token) (makers []maker, person string) {
 	return makers, strings.Join(parts, actsAs)
 }
 
+// BehindCaller returns the names of the accounts on which the rights of the caller depend.
+func BehindCaller(ctx context.Context) (names []string) {
+	c := api.CallerOf(ctx)
+	if c.Way == "socket" {
+		return nil
+	}
+	if c.Token != nil {
+		makers, _ := makersOf(c.Token)
+		for _, m := range makers {
+			names = append(names, m.name)
+		}
+	}
+	return append(names, cmp.Or(c.Account, c.Name)) // The first certificate may get its account later.
+}
+
 // loginNameBy returns the name of a login to account from a link that c creates.
 func loginNameBy(c *api.Caller, account string) (string, error) {
 	name := accountMark + c.Account
@@ -294,10 +309,29 @@ func (s *Service) endLinkLogins(ctx context.Context, name string) error {
 	book := s.localBook()
 	_, there := book.Account(name)
 	ends := func(m maker) bool { return m.name == name && (there || !m.optional) }
+	return s.endLogins(ctx, &book, func(t *access.Token) bool {
+		makers, _ := makersOf(t)
+		return slices.ContainsFunc(makers, ends)
+	})
+}
+
+// endPossibleChildren revokes the logins without a parent that a link of the token parent may have created.
+// Logins have no parent before feature.Makers, and the log ends the others with their parent.
+func (s *Service) endPossibleChildren(ctx context.Context, parent *access.Token) error {
+	book := s.localBook()
+	return s.endLogins(ctx, &book, func(t *access.Token) bool {
+		makers, _ := makersOf(t)
+		return t.Parent == [sha256.Size]byte{} && t.Hash != parent.Hash && t.Created >= parent.Created &&
+			slices.ContainsFunc(makers, func(m maker) bool { return m.name == parent.Account })
+	})
+}
+
+// endLogins revokes the logins in book for which ends returns true.
+func (s *Service) endLogins(ctx context.Context, book *access.Book, ends func(*access.Token) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
 	for _, t := range book.Tokens() {
-		if makers, _ := makersOf(&t); !slices.ContainsFunc(makers, ends) {
+		if !ends(&t) {
 			continue
 		}
 		// Like a logout, the end of a login has no audit record.

@@ -8,6 +8,8 @@ package admintest
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -435,10 +437,14 @@ func (c *Cluster) Compare(context.Context) (index uint64, digests map[storage.No
 	return st.AppliedIndex, digests, levels
 }
 
-// CreateToken returns a token that contains its lifetime.
-func (c *Cluster) CreateToken(_ context.Context, validFor time.Duration) (string, error) {
+// CreateToken returns a token that contains its lifetime. The state has the token only if it has makers.
+func (c *Cluster) CreateToken(_ context.Context, validFor time.Duration, makers ...string) (string, error) {
 	if err := c.trouble(); err != nil {
 		return "", err
+	}
+	if len(makers) > 0 {
+		expires := c.Status().Clock + lease.Instant(validFor/time.Second)
+		c.Apply(storage.AddToken{Hash: sha256.Sum256([]byte(rand.Text())), Expires: expires, Makers: makers})
 	}
 	return "token-valid-for-" + validFor.String(), nil
 }

@@ -56,8 +56,10 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	if len(req.GetSealed()) > sealedLenMax {
 		return api.ErrField("sealed", "%d bytes long, but the maximum is %d", len(req.GetSealed()), sealedLenMax)
 	}
+	// A node without a quorum may have missed the revocation of a token or a certificate.
+	stale := req.GetStale() && isLocal(stream.Context())
 	st := s.Cluster.Status()
-	if req.GetStale() && st.Unapplied > 0 {
+	if stale && st.Unapplied > 0 {
 		return api.ErrReason(codes.Unavailable, api.ReasonNoQuorum, fmt.Sprintf("%s: a backup would lack %d log "+
 			"entries, so none was created", alarms.UnappliedText, st.Unapplied))
 	}
@@ -76,12 +78,12 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	m := backup.Manifest{Created: time.Now().UTC().Truncate(time.Second), Sealed: req.GetSealed()}
 	if len(req.GetAfter()) > 0 {
 		api.NeedsNoRecord(ctx) // An incremental backup has no keys, and a timer creates one every minute.
-	} else if err := s.record(ctx, req.GetStale()); err != nil {
-		return adviseStale(err)
+	} else if err := s.record(ctx, stale); err != nil {
+		return adviseStale(ctx, err)
 	}
-	if !req.GetStale() {
+	if !stale {
 		if err := s.Barrier(ctx); err != nil {
-			return adviseStale(err)
+			return adviseStale(ctx, err)
 		}
 	}
 	content, key, err := s.content(&m, req.GetAfter())
@@ -99,16 +101,22 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	return nil
 }
 
+func isLocal(ctx context.Context) bool { return api.CallerOf(ctx).Way == "socket" }
+
 // adviseStale names the way to a backup without a quorum, if err says that no leader has answered. It does
 // not matter whether the audit record was committed, because no backup was made.
-func adviseStale(err error) error {
+func adviseStale(ctx context.Context, err error) error {
 	noAnswer := errors.Is(err, storage.ErrUnknown) || errors.Is(err, context.DeadlineExceeded)
 	if !noAnswer && !errors.Is(err, storage.ErrNoLeader) {
 		return err
 	}
+	remedy := "add --stale"
+	if !isLocal(ctx) {
+		remedy = "run the command as root on the node, with --stale"
+	}
 	return api.ErrReason(codes.Unavailable, api.ReasonNoQuorum,
 		"no backup was created, because this node has no quorum: "+
-			"to back up its own copy of the data, which may be outdated, add --stale")
+			"to back up its own copy of the data, which may be outdated, "+remedy)
 }
 
 // reserve reserves the memory for a full backup. It streams the leases, but holds the texts of all revisions

@@ -16,9 +16,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server"
+	"port67/server/admin/accounts"
 	"port67/server/admin/activity"
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
@@ -324,9 +326,13 @@ func (s *Service) CreateToken(ctx context.Context, req *adminv1.CreateTokenReque
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
+	var makers []string
+	if s.Cluster.Level() >= feature.Makers {
+		makers = accounts.BehindCaller(ctx)
+	}
 	var token string
 	err := s.Cluster.Act(ctx, "token for a node, for "+valid.String(), func() (err error) {
-		token, err = s.Members.CreateToken(ctx, valid)
+		token, err = s.Members.CreateToken(ctx, valid, makers...)
 		return err
 	})
 	if err != nil {

@@ -194,7 +194,7 @@ func (s *Service) TransferLeadership(ctx context.Context, req *adminv1.TransferL
 
 // membershipChanges is the part of the cluster that adds, drains and removes members.
 type membershipChanges interface {
-	CreateToken(ctx context.Context, validFor time.Duration) (string, error)
+	CreateToken(ctx context.Context, validFor time.Duration, makers ...string) (string, error)
 	RemoveNode(ctx context.Context, id storage.NodeID) error
 	Transfer(ctx context.Context, id storage.NodeID) error
 	Drain(ctx context.Context, id storage.NodeID, drained bool) error

@@ -95,7 +95,6 @@ const password = async (a, again) => await ask(`New password for ${a.name}`, [pa
 
 const end = async (a, again) => await ask(`Delete the account ${a.name}?`, [
   el("p", {}, "Its logins, tokens and certificates are revoked at once."),
-  el("p.warn", {}, "If port67d init created a certificate with this name, deleting the account gives the certificate's owner full access. To prevent this, disable the account instead."),
 ], "Delete", () => remove(at(a)), true) && again();
 
 /** ownPassword changes the current user's password. The user then has to log in again. */
