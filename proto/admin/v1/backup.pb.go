@@ -29,7 +29,7 @@ type CreateBackupRequest struct {
 	// sealed is a recipient's identity, encrypted with a passphrase. It is stored in the backup unchanged.
 	Sealed []byte `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	// stale, if true, backs up the answering node's own copy of the state, which may be out of date. Such a
-	// backup needs no quorum.
+	// backup needs no quorum, but only the local socket gets it. Other callers get a current backup or an error.
 	Stale bool `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
 	// after requests an incremental backup. It lists the end positions of existing backups, in order of
 	// preference. The new backup contains only the changes since the first listed position that the answering

@@ -2239,7 +2239,7 @@ func (x *QuarantineLeaseResponse) GetLease() *Lease {
 
 type ClearDeclinedRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// address is the address to clear. If it is empty, all declined addresses are cleared.
+	// address is the address to clear. If it is left out, all declined addresses are cleared.
 	Address      string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	ValidateOnly bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// force also ends the bookings of the addresses, as force in DeleteLeaseRequest does, so every node must be

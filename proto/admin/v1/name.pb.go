@@ -269,7 +269,7 @@ func (x *ListNamesResponse) GetNextPageToken() string {
 
 type RetryNamesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// name is a fully qualified name. If it is empty, all refused names are retried.
+	// name is a fully qualified name. If it is left out, all refused names are retried.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// validate_only checks the request and changes nothing.
 	ValidateOnly  bool `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`

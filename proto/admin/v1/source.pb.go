@@ -473,7 +473,7 @@ func (*PauseSourceResponse) Descriptor() ([]byte, []int) {
 	return file_admin_v1_source_proto_rawDescGZIP(), []int{6}
 }
 
-// PutSourceKeyRequest keeps the stored value of each field that is empty, unless delete is set.
+// PutSourceKeyRequest keeps the stored value of each field that is left out, unless delete is set.
 type PutSourceKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`

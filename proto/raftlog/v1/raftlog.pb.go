@@ -2749,6 +2749,7 @@ type AddToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
 	Expires       int64                  `protobuf:"varint,2,opt,name=expires,proto3" json:"expires,omitempty"`
+	Makers        [][]byte               `protobuf:"bytes,3,rep,name=makers,proto3" json:"makers,omitempty"` // level 11
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2795,6 +2796,13 @@ func (x *AddToken) GetExpires() int64 {
 		return x.Expires
 	}
 	return 0
+}
+
+func (x *AddToken) GetMakers() [][]byte {
+	if x != nil {
+		return x.Makers
+	}
+	return nil
 }
 
 type UseToken struct {
@@ -3152,6 +3160,7 @@ type AddAPIToken struct {
 	Created       int64                  `protobuf:"varint,6,opt,name=created,proto3" json:"created,omitempty"`
 	Expires       int64                  `protobuf:"varint,7,opt,name=expires,proto3" json:"expires,omitempty"`
 	Authority     []byte                 `protobuf:"bytes,8,opt,name=authority,proto3" json:"authority,omitempty"` // level 5
+	Parent        []byte                 `protobuf:"bytes,9,opt,name=parent,proto3" json:"parent,omitempty"`       // level 11
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3238,6 +3247,13 @@ func (x *AddAPIToken) GetExpires() int64 {
 func (x *AddAPIToken) GetAuthority() []byte {
 	if x != nil {
 		return x.Authority
+	}
+	return nil
+}
+
+func (x *AddAPIToken) GetParent() []byte {
+	if x != nil {
+		return x.Parent
 	}
 	return nil
 }
@@ -5378,10 +5394,11 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\tDrainNode\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\adrained\x18\x02 \x01(\bR\adrained\x12\x14\n" +
-	"\x05cause\x18\x03 \x01(\rR\x05cause\"8\n" +
+	"\x05cause\x18\x03 \x01(\rR\x05cause\"P\n" +
 	"\bAddToken\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x03R\aexpires\"K\n" +
+	"\aexpires\x18\x02 \x01(\x03R\aexpires\x12\x16\n" +
+	"\x06makers\x18\x03 \x03(\fR\x06makers\"K\n" +
 	"\bUseToken\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12+\n" +
 	"\x04node\x18\x02 \x01(\v2\x17.port67.raftlog.v1.NodeR\x04node\" \n" +
@@ -5405,7 +5422,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\rR\x04bits\"#\n" +
 	"\rDeleteAccount\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\fR\x04name\"\xcf\x01\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\"\xe7\x01\n" +
 	"\vAddAPIToken\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\fR\aaccount\x12\x12\n" +
@@ -5414,7 +5431,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\asession\x18\x05 \x01(\bR\asession\x12\x18\n" +
 	"\acreated\x18\x06 \x01(\x03R\acreated\x12\x18\n" +
 	"\aexpires\x18\a \x01(\x03R\aexpires\x12\x1c\n" +
-	"\tauthority\x18\b \x01(\fR\tauthority\"$\n" +
+	"\tauthority\x18\b \x01(\fR\tauthority\x12\x16\n" +
+	"\x06parent\x18\t \x01(\fR\x06parent\"$\n" +
 	"\x0eRevokeAPIToken\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\"\x86\x02\n" +
 	"\aAudited\x12\x16\n" +
