@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -110,7 +111,7 @@ func (w *webhook) Send(ctx context.Context, events []*adminv1.Event) error {
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(body))
 	if err != nil {
-		return &Trouble{Text: err.Error()}
+		return explain(err, config.HideURL(w.url))
 	}
 	req.Header = header
 	req.Header.Set("Content-Type", "application/json")
@@ -123,17 +124,35 @@ func (w *webhook) Send(ctx context.Context, events []*adminv1.Event) error {
 	resp, err := w.http.Do(req)
 	if err != nil {
 		w.Close() // HTTP/2 would keep reusing a connection that a firewall has dropped.
-		return explain(err, req.URL.Host)
+		t := *explain(err, req.URL.Host)
+		t.Text = withoutPath(t.Text, req.URL)
+		return &t
 	}
 	defer resp.Body.Close()
 	said, _ := io.ReadAll(io.LimitReader(resp.Body, answerMax)) // The status can decide alone.
-	err = judge(resp, said, req.URL.Host, now)
+	resp.Header.Set("Location", withoutPath(resp.Header.Get("Location"), req.URL))
+	err = judge(resp, []byte(withoutPath(string(said), req.URL)), req.URL.Host, now)
 	var t *Trouble
 	if errors.As(err, &t) && w.chat == "" && slices.ContainsFunc(events, isTest) &&
 		(resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusInternalServerError) {
 		t.Text += "; if the receiver is a chat, set its format to text, discord or teams"
 	}
 	return err
+}
+
+// secretLenMin is the length from which a word in a URL may be a secret by itself.
+const secretLenMin = 8
+
+// withoutPath hides the path and the query of u in a text from the receiver, because all roles read troubles.
+func withoutPath(text string, u *url.URL) string {
+	words := strings.FieldsFunc(u.RequestURI(), func(r rune) bool { return strings.ContainsRune("/?&=", r) })
+	words = slices.DeleteFunc(words, func(word string) bool { return len(word) < secretLenMin })
+	for _, secret := range append([]string{u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery}, words...) {
+		if len(secret) > len("/") {
+			text = strings.ReplaceAll(text, secret, config.HiddenPath)
+		}
+	}
+	return text
 }
 
 func isTest(e *adminv1.Event) bool { return e.GetKind() == adminv1.EventKind_EVENT_KIND_TEST }

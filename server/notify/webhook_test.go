@@ -244,3 +244,22 @@ func TestWebhook_ProxyInTheWay(t *testing.T) {
 		proxy.Close()
 	}
 }
+
+// All roles read the trouble of a receiver, so it lacks the path of the URL even if the receiver repeats it.
+func TestWebhook_TroubleHidesThePath(t *testing.T) {
+	for status, says := range map[int]string{404: "Cannot POST (secret)", 308: "redirects webhooks to https://example.org"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Location", "https://example.org"+r.RequestURI)
+			w.WriteHeader(status)
+			_, _ = w.Write([]byte("Cannot POST " + r.URL.Path + ": unknown key " + r.FormValue("sig")))
+		}))
+		url := server.URL + "/in/hush?sig=hushhush77"
+		for url, says := range map[string]string{url: says, server.URL + "/hush%zz": "invalid URL escape"} {
+			err := clientTo(t, url, keyOf("0123456789012345678901234567")).Send(t.Context(), []*adminv1.Event{sample("a")})
+			if err == nil || strings.Contains(err.Error(), "hush") || !strings.Contains(err.Error(), says) {
+				t.Errorf("%d: got %v, want %q without the path", status, err, says)
+			}
+		}
+		server.Close()
+	}
+}

@@ -194,14 +194,14 @@ func diffItems(old, updated []*item) []Change {
 		o, known := was[i.path]
 		switch {
 		case known && o.value != i.value:
-			out = append(out, Change{Changed, i.path, "changed from " + o.value + " to " + i.value, &i.Step})
+			out = append(out, Change{Changed, i.path, "changed from " + o.shown(nil) + " to " + i.shown(o), &i.Step})
 		case !known && has(was, i.parent):
-			out = append(out, Change{Added, i.path, reading(Added, i.value), &i.Step})
+			out = append(out, Change{Added, i.path, reading(Added, i.shown(nil)), &i.Step})
 		}
 	}
 	for _, o := range old {
 		if !has(is, o) && has(is, o.parent) {
-			out = append(out, Change{Removed, o.path, reading(Removed, o.value), &o.Step})
+			out = append(out, Change{Removed, o.path, reading(Removed, o.shown(nil)), &o.Step})
 		}
 	}
 	return out
@@ -239,14 +239,14 @@ func DiffValues(old, updated *Config, f func(kind ChangeKind, at *Step, before, 
 	was, is := byPath(before), byPath(after)
 	for _, i := range after {
 		if o := was[i.path]; o == nil {
-			f(Added, &i.Step, "", i.value)
+			f(Added, &i.Step, "", i.shown(nil))
 		} else if o.value != i.value && is[i.path] == i {
-			f(Changed, &i.Step, o.value, i.value)
+			f(Changed, &i.Step, o.shown(nil), i.shown(o))
 		}
 	}
 	for _, o := range before {
 		if !has(is, o) {
-			f(Removed, &o.Step, o.value, "")
+			f(Removed, &o.Step, o.shown(nil), "")
 		}
 	}
 	_, oldOrder := ordersOf(before, is)

@@ -107,7 +107,7 @@ var topKeys = slices.Concat(
 					"after a failure, so an event can arrive more than once. See docs/operations/events.md."},
 			field: mappings(func(c *Config) *[]Receiver { return &c.Receivers }),
 			parts: func(f *flattener, _ *item, c *Config) {
-				elements(f, nil, "event receiver", c.Receivers, receiverKeys,
+				elements(f, nil, stepReceiver, c.Receivers, receiverKeys,
 					func(r *Receiver) string { return r.Name })
 			},
 		},

@@ -25,6 +25,8 @@ const (
 	StepByClass           StepKind = "for"
 )
 
+const stepReceiver StepKind = "event receiver"
+
 // Describe returns the kind and the name, without the outer steps.
 func (s *Step) Describe() string { return strings.TrimPrefix(string(s.Kind)+" "+s.Name, " ") }
 

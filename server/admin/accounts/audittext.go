@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -186,9 +185,6 @@ func storedChanges(r *access.Record) (words []string) {
 	return words
 }
 
-// urlPath matches a URL up to its host, and then its path, which is the secret of a chat. It is read-only.
-var urlPath = regexp.MustCompile(`(://[^/?\s]+)[/?][^\s"]+`)
-
 // of lists the changes of a revision. It returns nil if the revision is no longer stored or is too large, or
 // if the deadline has passed.
 func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadline time.Time) []string {
@@ -207,11 +203,6 @@ func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadli
 		configs.DescribeChanges([]*adminv1.Revision{r}, history)
 	}
 	words := r.GetChanges()
-	for i := range words {
-		if strings.HasPrefix(words[i], "url of event receiver ") {
-			words[i] = urlPath.ReplaceAllString(words[i], "$1/…")
-		}
-	}
 	if rest := int(r.GetChangeCount()) - len(r.GetChanges()); rest > 0 {
 		words = append(words, fmt.Sprintf("%d more", rest))
 	}

@@ -119,6 +119,12 @@ func CallerOf(ctx context.Context) Caller {
 // AuthorOf returns the caller's name for the audit trail.
 func AuthorOf(ctx context.Context) string { return CallerOf(ctx).Name }
 
+// EditsConfig reports whether the caller may apply a configuration.
+func EditsConfig(ctx context.Context) bool {
+	c := CallerOf(ctx)
+	return c.Role >= access.Editor && len(c.Subnets) == 0
+}
+
 // Allowed refuses a change outside the subnets of the caller's account. The zero Prefix means all subnets.
 func Allowed(ctx context.Context, place netip.Prefix) error {
 	c := CallerOf(ctx)

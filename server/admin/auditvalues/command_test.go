@@ -182,7 +182,11 @@ func TestConfig_Words(t *testing.T) {
 		},
 		{
 			"lease: 1h", "lease: 1h\nevent-receivers: [{name: hook, url: 'https://example.org/?site=a&token=7'}]",
-			"event receiver hook added: url https://example.org/?site=a&token=(secret)",
+			"event receiver hook added: url https://example.org/(secret)",
+		},
+		{
+			"lease: 1h", "lease: 1h\nreservation-sources: [{name: cmdb, url: 'https://example.org/?site=a&token=7'}]",
+			"reservation source cmdb added: url https://example.org/?site=a&token=(secret)",
 		},
 		{fmt.Sprintf(classes, "a", "b"), fmt.Sprintf(classes, "b", "a"), "configuration: order (class) changed from a; b to b; a"},
 		{

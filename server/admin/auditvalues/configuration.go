@@ -2,9 +2,7 @@ package auditvalues
 
 import (
 	"cmp"
-	"net/url"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -34,7 +32,6 @@ func addConfig(d *access.Diff, old *config.Config, c *storage.SetConfig) {
 	objects := configObjects(old, c.Config)
 	byKind(objects)
 	for _, o := range objects {
-		hideChats(&o, old, c.Config)
 		hideParameters(&o)
 		d.Add(o)
 	}
@@ -76,31 +73,10 @@ func configObjects(old, updated *config.Config) (objects []access.DiffObject) {
 	return objects
 }
 
-// hideChats hides the secret part of the URL of a chat. The configuration shows the URL, but exports of the
-// audit trail go to other people and are kept for years.
-func hideChats(o *access.DiffObject, configs ...*config.Config) {
-	isChat := func(r config.Receiver) bool { return r.IsChat() && o.Name == "event receiver "+r.Name }
-	if !slices.ContainsFunc(configs, func(c *config.Config) bool {
-		return c != nil && slices.ContainsFunc(c.Receivers, isChat)
-	}) {
-		return
-	}
-	for i := range o.Fields {
-		if f := &o.Fields[i]; f.Name == "url" {
-			secret := hidden
-			if f.Before != "" {
-				secret = hiddenNew
-			}
-			f.Before = hostOnly(f.Before, hidden)
-			f.After = hostOnly(f.After, secret)
-		}
-	}
-}
-
 // parameter matches a parameter in the query of a URL. Its groups are the separator and the name.
 var parameter = regexp.MustCompile(`([?&])([^=&]+)=[^&#"']+`)
 
-// hideParameters hides the parameters of a URL whose names suggest a secret.
+// hideParameters hides the parameters of a source's URL whose names suggest a secret.
 func hideParameters(o *access.DiffObject) {
 	hide := func(text string) string {
 		return parameter.ReplaceAllStringFunc(text, func(match string) string {
@@ -117,16 +93,4 @@ func hideParameters(o *access.DiffObject) {
 			f.After = hide(f.After)
 		}
 	}
-}
-
-// hostOnly replaces all that follows the host of a URL by secret. The URL may be empty or quoted.
-func hostOnly(text, secret string) string {
-	if text == "" {
-		return ""
-	}
-	u, err := url.Parse(strings.Trim(text, `"'`))
-	if err != nil {
-		return secret
-	}
-	return u.Scheme + "://" + u.Host + "/" + secret
 }

@@ -255,7 +255,11 @@ func (s *Service) GetConfig(ctx context.Context, req *adminv1.GetConfigRequest,
 	}
 	r := revisionOf(&found)
 	of := configfile.Origin{Revision: found.Revision, Wall: found.Wall}
-	r.Source = configfile.WithHeading(sourceOf(&found), of, found.Author)
+	text, err := TextFor(ctx, sourceOf(&found))
+	if err != nil {
+		return nil, err
+	}
+	r.Source = configfile.WithHeading(text, of, found.Author)
 	return &adminv1.GetConfigResponse{Revision: r}, nil
 }
 
@@ -319,6 +323,10 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 		req.GetValidateOnly(),
 		func(now *State) (Next, error) {
 			now.fillMaximums(next.Config)
+			next, err := withStoredPaths(now, next)
+			if err != nil {
+				return next, err
+			}
 			next, kept := withKept(now, next)
 			if req.GetOverwrite() || !req.GetProtect() && next.origin == nil {
 				return next, nil
@@ -411,7 +419,10 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	}
 	parsed := next
 	now.fillMaximums(next.Config)
-	next, kept := withKept(&now, parsed)
+	if next, err = withStoredPaths(&now, parsed); err != nil {
+		return nil, err
+	}
+	next, kept := withKept(&now, next)
 	now.pinDefaults(next.Config)
 	changes := config.Diff(now.Config, next.Config, nil)
 	resp := &adminv1.DiffConfigResponse{Revision: now.Revision}

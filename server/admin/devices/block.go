@@ -96,6 +96,9 @@ func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDevice
 	if err := checkDraft(now.Config, source, edited, b, b.test()); err != nil {
 		return nil, err
 	}
+	if source, err = configs.TextFor(ctx, source); err != nil {
+		return nil, err
+	}
 	return &adminv1.DraftDeviceBlockResponse{
 		Source:   source,
 		Revision: now.Revision,
@@ -126,6 +129,9 @@ func (s *Service) draftUnblock(ctx context.Context, now *configs.State, words st
 	}
 	source, edited := b.at.Remove(now.Source)
 	if err := checkDraft(now.Config, source, edited, b, ""); err != nil {
+		return nil, err
+	}
+	if source, err = configs.TextFor(ctx, source); err != nil {
 		return nil, err
 	}
 	return &adminv1.DraftDeviceBlockResponse{

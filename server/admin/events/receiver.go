@@ -66,6 +66,9 @@ func (s *Service) ListReceivers(ctx context.Context, req *adminv1.ListReceiversR
 		}
 	})
 	for i, r := range resp.Receivers {
+		if !api.EditsConfig(ctx) {
+			r.Target = config.HideURL(r.GetTarget())
+		}
 		if noted[i].Since != 0 {
 			r.TroubleTime = timestamppb.New(s.Date(noted[i].Since))
 		}

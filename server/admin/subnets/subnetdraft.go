@@ -318,7 +318,8 @@ func (d *subnetDraft) checked(ctx context.Context) (*adminv1.DraftSubnetResponse
 			return nil, errByHand(subnet.String())
 		}
 	}
-	return &adminv1.DraftSubnetResponse{Source: d.source, Revision: d.now.Revision}, nil
+	source, err := configs.TextFor(ctx, d.source)
+	return &adminv1.DraftSubnetResponse{Source: source, Revision: d.now.Revision}, err
 }
 
 // fieldKeys maps the configuration keys of a subnet to the fields of a request.
