@@ -208,7 +208,8 @@ func (s *State) addToken(c AddToken) Result {
 	case len(s.tokens) >= tokensMax:
 		return refuse(BadToken, "too many tokens are valid; wait until some expire")
 	}
-	s.tokens = slices.Insert(s.tokens, i, Token{Hash: c.Hash, Expires: c.Expires, Makers: slices.Clone(c.Makers)})
+	t := Token{Hash: c.Hash, Expires: c.Expires, Makers: slices.Clone(c.Makers)}
+	s.tokens = slices.Insert(s.tokens, i, t)
 	s.settled.changed()
 	return Result{}
 }

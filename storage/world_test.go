@@ -157,6 +157,9 @@ func fill(t testing.TB, v reflect.Value) {
 			switch one := reflect.New(f.Type().Elem()).Elem(); one.Kind() {
 			case reflect.Uint8:
 				f.SetBytes([]byte{1, byte(i)})
+			case reflect.String:
+				one.SetString(fmt.Sprint("element ", i))
+				f.Set(reflect.Append(f, one))
 			case reflect.Slice:
 				one.SetBytes([]byte{2, byte(i)})
 				f.Set(reflect.Append(f, one))

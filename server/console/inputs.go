@@ -162,7 +162,9 @@ func restOfObject(d *json.Decoder) (fields []input, err error) {
 
 // protoName returns the name that a field has in the .proto files: record_revision for recordRevision.
 func protoName(name string) string {
-	return capital.ReplaceAllStringFunc(name, func(letter string) string { return "_" + strings.ToLower(letter) })
+	return capital.ReplaceAllStringFunc(name, func(letter string) string {
+		return "_" + strings.ToLower(letter)
+	})
 }
 
 // slotOf returns the slot of an input. The slot has no place if the call has no such field. A name that the

@@ -36,8 +36,8 @@ func (r Role) String() string {
 	return "nobody"
 }
 
-// FirstAdministrator is the name in the certificate that a new cluster creates. The certificate has the rights
-// of the account with this name, or all rights if there is no such account.
+// FirstAdministrator is the name in the certificate that a new cluster creates. The certificate has the
+// rights of the account with this name, or all rights if there is no such account.
 const FirstAdministrator = "first"
 
 // Account is a person or a program that may call the admin API.

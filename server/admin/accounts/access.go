@@ -417,8 +417,8 @@ func (s *Service) DeleteAccount(ctx context.Context, req *adminv1.DeleteAccountR
 		return nil, err
 	}
 	if a.Name == access.FirstAdministrator {
-		return nil, api.ErrState("STATE", a.Name, "the account "+a.Name+" cannot be deleted, because the certificate "+
-			"admin.crt would then have all rights: disable the account instead")
+		return nil, api.ErrState("STATE", a.Name, "the account "+a.Name+" cannot be deleted, because the "+
+			"certificate admin.crt would then have all rights: disable the account instead")
 	}
 	resp := &adminv1.DeleteAccountResponse{Account: accountOf(&a)}
 	s.Cluster.Read(func(v storage.View) {

@@ -29,8 +29,8 @@ func TextFor(ctx context.Context, text string) (string, error) {
 	return hidden, nil
 }
 
-// withStoredPaths returns next with the stored URL for each receiver whose path is hidden. It refuses a hidden
-// path unless a stored receiver has the same name and the same host.
+// withStoredPaths returns next with the stored URL for each receiver whose path is hidden. It refuses a
+// hidden path unless a stored receiver has the same name and the same host.
 func withStoredPaths(now *State, next Next) (Next, error) {
 	stored := map[string]string{}
 	receivers := slices.Clone(next.Config.Receivers)
@@ -82,6 +82,6 @@ func (p *State) receiverURL(name string) string {
 }
 
 func errHiddenPath(receiver string) error {
-	return api.ErrField("source", "event receiver %s: %s in its url stands for a hidden path, but the cluster has "+
-		"no receiver with this name and host: write the whole URL", receiver, config.HiddenPath)
+	return api.ErrField("source", "event receiver %s: %s in its url stands for a hidden path, but the "+
+		"cluster has no receiver with this name and host: write the whole URL", receiver, config.HiddenPath)
 }
