@@ -52,8 +52,6 @@ type rawValue struct {
 	origin string
 	values []string
 	list   bool
-
-	emptyVariable bool // the origin is a variable that is set but empty
 }
 
 // settingsSource lists the sources of the settings. Flags override the environment, which overrides the file.
@@ -89,7 +87,7 @@ func (src settingsSource) load() (node.Settings, error) {
 		prefix := k.env() + "="
 		for _, pair := range src.environ {
 			if value, ok := strings.CutPrefix(pair, prefix); ok {
-				words[k.path] = rawValue{origin: k.env(), values: k.split(value), list: k.list, emptyVariable: value == ""}
+				words[k.path] = rawValue{origin: k.env(), values: k.split(value), list: k.list}
 			}
 		}
 		if value, ok := src.flags[k.path]; ok {
@@ -104,11 +102,7 @@ func (src settingsSource) load() (node.Settings, error) {
 		for i, v := range word.values {
 			word.values[i] = textfile.Trim(v)
 		}
-		err := k.take(&s, word)
-		if err == nil && word.emptyVariable && !k.mayBeEmpty {
-			err = errors.New("the variable is empty: give it a value, or unset it")
-		}
-		if err != nil {
+		if err := k.take(&s, word); err != nil {
 			problems = append(problems, settingProblem{word.origin, k.path, err.Error()})
 		}
 	}
