@@ -144,6 +144,8 @@ func (s *State) dispatch(c Command) Result {
 		return Result{}
 	case SetConfig:
 		return s.setConfig(c)
+	case NoteFile:
+		return s.noteFile(c)
 	case DeleteLease:
 		return s.deleteLease(c)
 	case ReleaseLease:

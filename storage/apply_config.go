@@ -117,7 +117,12 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.history = append(slices.Clone(s.history), Revision{
 		Revision: s.revision, Source: c.Source, Author: c.Author, Comment: c.Comment, Wall: c.Wall, At: s.clock,
 	})
+	if !s.before(feature.LastFiles) {
+		s.noteRevision(len(s.history) - 1)
+	}
+	untrimmed := slices.Clone(s.history)
 	s.trimHistory()
+	s.trimLastFiles(untrimmed)
 	s.noteWall(c.Wall)
 	s.leases.IndexFacets(facetsWanted(compiled)...)
 	if len(compiled.NameDomains()) > 0 {

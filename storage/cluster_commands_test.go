@@ -195,7 +195,7 @@ func TestSetConfig_P16_NeedsItsLevel(t *testing.T) {
 func everyKind() []Command {
 	return []Command{
 		Offer{}, Bind{}, Extend{}, Release{}, Decline{}, Tick{}, SetConfig{}, DeleteLease{}, ReleaseLease{},
-		TakeLease{}, ClearDeclined{}, AdvanceTime{}, EndRecovery{}, BeginRecovery{}, ForgetOldMembers{}, EndWaits{}, SetBuckets{}, Found{}, PutNode{}, RemoveNode{}, DrainNode{},
+		TakeLease{}, ClearDeclined{}, AdvanceTime{}, EndRecovery{}, BeginRecovery{}, ForgetOldMembers{}, EndWaits{}, NoteFile{}, SetBuckets{}, Found{}, PutNode{}, RemoveNode{}, DrainNode{},
 		AddToken{}, UseToken{}, SetLevel{}, Checkpoint{}, ReplaceNode{}, PutAccount{}, DeleteAccount{},
 		AddAPIToken{}, RevokeAPIToken{}, Audited{Command: Tick{}},
 		LeadZones{}, NoteRecords{}, PutZoneKey{}, DeleteZoneKey{}, RetryNames{}, Conclude{}, ChangeAuthority{},

@@ -176,10 +176,12 @@ func parseConfig(s *State, p *parser) {
 	s.config.Beside(s.reservations)
 }
 
-func writeHistory(s *State, b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(s.history)))
-	for i := range s.history {
-		r := &s.history[i]
+func writeHistory(s *State, b []byte) []byte { return appendRevisions(b, s.history) }
+
+func appendRevisions(b []byte, list []Revision) []byte {
+	b = binary.AppendUvarint(b, uint64(len(list)))
+	for i := range list {
+		r := &list[i]
 		b = binary.AppendUvarint(b, r.Revision)
 		b = appendText(b, r.Source)
 		b = appendText(b, r.Author)
@@ -193,9 +195,11 @@ func writeHistory(s *State, b []byte) []byte {
 	return b
 }
 
-func parseHistory(s *State, p *parser) {
+func parseHistory(s *State, p *parser) { s.history = parseRevisions(p) }
+
+func parseRevisions(p *parser) (list []Revision) {
 	for range p.count() {
-		s.history = append(s.history, Revision{
+		list = append(list, Revision{
 			Revision: p.uvarint(), Source: p.text(), Author: p.text(), Comment: p.text(),
 			Wall: p.varint(), At: lease.Instant(p.varint()),
 		})
@@ -203,6 +207,7 @@ func parseHistory(s *State, p *parser) {
 	for len(p.rest) > 0 && p.err == nil {
 		s.replaced = append(s.replaced, parseReplaced(p))
 	}
+	return list
 }
 
 func writeAccess(s *State, b []byte) []byte {

@@ -19,6 +19,7 @@ func (f Frozen) Fork() (*State, error) {
 	small.reservations = reservation.Frozen{}
 	small.settled.revision, small.settled.text = 0, nil
 	small.settled.history, small.settled.trail = nil, access.Trail{}
+	small.settled.lastFiles = lastFiles{}
 	var snapshot bytes.Buffer
 	if _, err := small.WriteTo(&snapshot); err != nil {
 		return nil, err

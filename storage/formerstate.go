@@ -32,6 +32,9 @@ func (s *State) raiseLevel(level uint32) {
 	if s.reaches(feature.DefaultAsMax, level) {
 		s.dropFilledMaximums()
 	}
+	if s.reaches(feature.LastFiles, level) {
+		s.noteActiveFile()
+	}
 	s.level = level
 }
 

@@ -110,6 +110,8 @@ var commandLevels = []levelRow{
 	when(feature.Cards, "a quarantine for all cards", func(c Decline) bool { return c.ByOperator }),
 
 	kind[ConfirmRestore](feature.CautiousRestore, "the confirmation of a restore"),
+
+	kind[NoteFile](feature.LastFiles, "the last file of an account"),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

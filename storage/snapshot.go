@@ -45,6 +45,8 @@ const (
 	endedSection       = "ended"       // the addresses that wait after a reservation without a quorum
 	diffsSection       = "diffs"       // the old and new values of the audit records
 
+	filesSection = "files" // the last file of each account
+
 	leasesPerSection = 4096
 	sectionNameMax   = 32
 )
@@ -86,6 +88,7 @@ func (s *State) Freeze() Frozen {
 			recovery: s.recovery, dated: s.dated, sources: s.sources, ended: s.ended,
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses, calendar: s.calendar,
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
+			lastFiles: s.lastFiles,
 		},
 		clock:  s.appendMoving(binary.AppendUvarint(nil, s.index)),
 		leases: s.leases.Freeze(),
@@ -143,6 +146,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if b := appendDiffs(nil, &f.settled.trail); len(b) > 0 {
 		w.section(diffsSection, b)
+	}
+	if b := f.settled.lastFiles.append(nil); len(b) > 0 {
+		w.section(filesSection, b)
 	}
 	w.section(endSection, f.digest[:])
 	return w.n, w.err
@@ -328,13 +334,15 @@ func (r *restorer) take(name string, payload []byte) error {
 		r.state.calendar = lease.ParseCalendar(p.varint)
 	case name == diffsSection && r.settled == len(settled):
 		parseDiffs(r.state, &p)
+	case name == filesSection && r.settled == len(settled):
+		r.state.lastFiles = parseLastFiles(&p)
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
 	case slices.Contains([]string{
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
 		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, diffsSection,
-		cautionSection, endSection,
+		cautionSection, filesSection, endSection,
 	}, name) || known(name):
 		return errors.New("out of order")
 	default:

@@ -103,6 +103,8 @@ type State struct {
 	// calendar holds the dates of past instants (level 7).
 	calendar *lease.Calendar
 	recovery recovery
+	// lastFiles holds the last file of each account (level 11).
+	lastFiles lastFiles
 
 	// own maps each address of a current member to that member. It is derived from nodes.
 	own map[netip.Addr]NodeID

@@ -18,7 +18,7 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 		e.clientCommand(m, c)
 	case storage.DeleteLease, storage.ReleaseLease, storage.TakeLease, storage.ClearDeclined,
 		storage.AdvanceTime, storage.EndRecovery, storage.SetConfig, storage.BeginRecovery,
-		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore:
+		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore, storage.NoteFile:
 		e.operatorCommand(m, c)
 	default:
 		e.clusterCommand(m, c)
@@ -81,6 +81,10 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 	switch c := c.(type) {
 	case storage.SetConfig:
 		m.Kind = &raftlogv1.Command_SetConfig{SetConfig: e.setConfig(c)}
+	case storage.NoteFile:
+		m.Kind = &raftlogv1.Command_NoteFile{NoteFile: &raftlogv1.NoteFile{
+			Author: []byte(c.Author), Revision: c.Revision,
+		}}
 	case storage.DeleteLease:
 		m.Kind = &raftlogv1.Command_DeleteLease{DeleteLease: &raftlogv1.DeleteLease{
 			Addr: e.unit(c.Addr, c.Bits), Force: c.Force, Author: []byte(c.Author), Client: []byte(c.Client),

@@ -18,7 +18,7 @@ func Idempotent(c storage.Command) bool {
 		storage.PutZoneKey, storage.DeleteZoneKey, storage.RetryNames, storage.NoteReceivers,
 		storage.PutReceiverKey, storage.DeleteReceiverKey, storage.ResumeReceiver, storage.ChangeAuthority,
 		storage.Conclude, storage.NoteSource, storage.PauseSource, storage.PutSourceKey, storage.BeginRecovery,
-		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore:
+		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore, storage.NoteFile:
 		return true
 	}
 	return false

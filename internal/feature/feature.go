@@ -209,3 +209,9 @@ const (
 	// login and the join token end with them.
 	Makers = 11
 )
+
+// Level 11.
+const (
+	// LastFiles remembers the last file of each account beyond the history, also if the file changed nothing.
+	LastFiles = 11
+)

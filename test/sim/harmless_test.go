@@ -34,6 +34,10 @@ var harmless = []struct{ why, names string }{
 		ChangeReservations.Changes.Record.Source`,
 	},
 	{
+		"the last file of an account only decides whether a node refuses the next file",
+		`NoteFile`,
+	},
+	{
 		"texts and stamps are only for people",
 		`AdvanceTime.Author ChangeReservations.Author ClearDeclined.Author DeleteLease.Author EndRecovery.Author
 		ReleaseLease.Author TakeLease.Author SetConfig.Comment SetConfig.Source SetConfig.Wall
