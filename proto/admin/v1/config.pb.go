@@ -199,9 +199,12 @@ type Overwritten struct {
 	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	Author   string `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
 	// outside_file is true for reservations outside the file that would lose their effect, whoever added them.
-	OutsideFile   bool `protobuf:"varint,6,opt,name=outside_file,json=outsideFile,proto3" json:"outside_file,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OutsideFile bool `protobuf:"varint,6,opt,name=outside_file,json=outsideFile,proto3" json:"outside_file,omitempty"`
+	// by_another_account is true if the cluster knows that another account has made the change since the
+	// caller's last file. ApplyConfig refuses to undo such a change even without protect.
+	ByAnotherAccount bool `protobuf:"varint,7,opt,name=by_another_account,json=byAnotherAccount,proto3" json:"by_another_account,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Overwritten) Reset() {
@@ -272,6 +275,13 @@ func (x *Overwritten) GetAuthor() string {
 func (x *Overwritten) GetOutsideFile() bool {
 	if x != nil {
 		return x.OutsideFile
+	}
+	return false
+}
+
+func (x *Overwritten) GetByAnotherAccount() bool {
+	if x != nil {
+		return x.ByAnotherAccount
 	}
 	return false
 }
@@ -1116,7 +1126,8 @@ type ApplyConfigRequest struct {
 	ValidateOnly     bool    `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// overwrite allows undoing changes that other users have made since the revision on which source is based.
 	Overwrite bool `protobuf:"varint,6,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
-	// protect refuses to undo changes by other users even if source does not name its base revision.
+	// protect also refuses to undo the caller's own edits and changes of unknown origin, and to disable
+	// reservations outside the file.
 	Protect       bool `protobuf:"varint,7,opt,name=protect,proto3" json:"protect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1412,14 +1423,15 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x06Change\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text\"\xa0\x01\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"\xce\x01\n" +
 	"\vOverwritten\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06author\x18\x05 \x01(\tR\x06author\x12!\n" +
-	"\foutside_file\x18\x06 \x01(\bR\voutsideFile\"U\n" +
+	"\foutside_file\x18\x06 \x01(\bR\voutsideFile\x12,\n" +
+	"\x12by_another_account\x18\a \x01(\bR\x10byAnotherAccount\"U\n" +
 	"\rStrandedLease\x12,\n" +
 	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa3\x03\n" +

@@ -35,9 +35,12 @@ const (
 //
 // Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
 // text. If that line is missing, the base revision is expected_revision or, if that is not set, the caller's
-// last text without the line. A text without the line does not remove reservations that have the key keep.
-// If the text has that first line or the request sets protect, ApplyConfig refuses
-// to undo changes that other users have made since the base revision, unless overwrite is set.
+// last text without the line. A text without the line does not remove reservations that have the key keep,
+// or blocks that no such text has taken over.
+//
+// Unless overwrite is set, ApplyConfig refuses to undo a change that another account is known to have made
+// since the caller's last text without the line. If the text has that first line or the request sets
+// protect, ApplyConfig refuses everything that DiffConfig lists as overwritten.
 type ConfigServiceClient interface {
 	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(ctx context.Context, in *GetConfigRequest, opts ...grpc.CallOption) (*GetConfigResponse, error)
@@ -123,9 +126,12 @@ func (c *configServiceClient) RollbackConfig(ctx context.Context, in *RollbackCo
 //
 // Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
 // text. If that line is missing, the base revision is expected_revision or, if that is not set, the caller's
-// last text without the line. A text without the line does not remove reservations that have the key keep.
-// If the text has that first line or the request sets protect, ApplyConfig refuses
-// to undo changes that other users have made since the base revision, unless overwrite is set.
+// last text without the line. A text without the line does not remove reservations that have the key keep,
+// or blocks that no such text has taken over.
+//
+// Unless overwrite is set, ApplyConfig refuses to undo a change that another account is known to have made
+// since the caller's last text without the line. If the text has that first line or the request sets
+// protect, ApplyConfig refuses everything that DiffConfig lists as overwritten.
 type ConfigServiceServer interface {
 	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(context.Context, *GetConfigRequest) (*GetConfigResponse, error)
