@@ -176,7 +176,13 @@ func parseConfig(s *State, p *parser) {
 	s.config.Beside(s.reservations)
 }
 
-func writeHistory(s *State, b []byte) []byte { return appendRevisions(b, s.history) }
+func writeHistory(s *State, b []byte) []byte {
+	b = appendRevisions(b, s.history)
+	for i := range s.replaced {
+		b = s.replaced[i].append(b)
+	}
+	return b
+}
 
 func appendRevisions(b []byte, list []Revision) []byte {
 	b = binary.AppendUvarint(b, uint64(len(list)))
@@ -189,13 +195,15 @@ func appendRevisions(b []byte, list []Revision) []byte {
 		b = binary.AppendVarint(b, r.Wall)
 		b = binary.AppendVarint(b, int64(r.At))
 	}
-	for i := range s.replaced {
-		b = s.replaced[i].append(b)
-	}
 	return b
 }
 
-func parseHistory(s *State, p *parser) { s.history = parseRevisions(p) }
+func parseHistory(s *State, p *parser) {
+	s.history = parseRevisions(p)
+	for len(p.rest) > 0 && p.err == nil {
+		s.replaced = append(s.replaced, parseReplaced(p))
+	}
+}
 
 func parseRevisions(p *parser) (list []Revision) {
 	for range p.count() {
@@ -203,9 +211,6 @@ func parseRevisions(p *parser) (list []Revision) {
 			Revision: p.uvarint(), Source: p.text(), Author: p.text(), Comment: p.text(),
 			Wall: p.varint(), At: lease.Instant(p.varint()),
 		})
-	}
-	for len(p.rest) > 0 && p.err == nil {
-		s.replaced = append(s.replaced, parseReplaced(p))
 	}
 	return list
 }

@@ -42,19 +42,6 @@ func sameStored(a, b *config.Config) bool {
 // The result always decodes to updated. If the reservation cannot be changed in place, Rewrite rewrites the
 // reservation, then its list, and as a last resort the whole text.
 func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) {
-	means := func(text string, want *config.Config) bool {
-		c, _ := Decode("", []byte(text))
-		if c == nil {
-			return false
-		}
-		c.CopyPins(old)
-		if sameStored(c, want) {
-			return true
-		}
-		c.FillMaximums() // A configuration from a lower feature level has maximums that its text lacks.
-		filled, err := want.WithMaximums()
-		return err == nil && sameStored(c, filled)
-	}
 	at, list, w := e.path(), e.listIn(updated), &writer{definitions: updated.Definitions()}
 	for i, try := range []func(*editor) bool{
 		func(ed *editor) bool {
@@ -75,15 +62,30 @@ func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) 
 			return ed.replace(at.outer(), strings.Join(items, "\n"))
 		},
 	} {
-		if ed := newEditor(text); try(ed) && means(ed.text, updated) {
+		if ed := newEditor(text); try(ed) && means(ed.text, updated, old) {
 			return ed.text, nil
 		}
-		if i == 0 && !means(text, old) {
+		if i == 0 && !means(text, old, old) {
 			break // No edit can repair a text that did not match the old configuration.
 		}
 	}
 	all, err := Encode(updated)
 	return string(all), err
+}
+
+// means reports whether a text decodes to want, if it gets the pinned defaults of old.
+func means(text string, want, old *config.Config) bool {
+	c, _ := Decode("", []byte(text))
+	if c == nil {
+		return false
+	}
+	c.CopyPins(old)
+	if sameStored(c, want) {
+		return true
+	}
+	c.FillMaximums() // A configuration from a lower feature level has maximums that its text lacks.
+	filled, err := want.WithMaximums()
+	return err == nil && sameStored(c, filled)
 }
 
 func (e Edit) path() path {
@@ -263,6 +265,43 @@ func (c ClassAt) Add(text, yaml string) (string, bool) {
 	e := newEditor(text)
 	ok := e.add(c.path().outer(), yaml, nil)
 	return e.text, ok
+}
+
+// appendedLen is the maximum number of bytes that AppendClasses reads to add classes one by one.
+const appendedLen = 16 << 20
+
+// AppendClasses changes text, which decodes to old, so that it decodes to updated, which has further classes
+// after those of old. For many classes in a large text, it rewrites their list, which loses the comments
+// there. As a last resort it rewrites the whole text.
+func AppendClasses(text string, old, updated *config.Config) (string, error) {
+	w := &writer{definitions: updated.Definitions()}
+	var items []string
+	for i := range updated.Classes {
+		w.b.Reset()
+		write(w, &updated.Classes[i], classForm)
+		items = append(items, strings.TrimSuffix(w.b.String(), "\n"))
+	}
+	added := items[len(old.Classes):]
+	isLarge := len(added)*len(text) > appendedLen && len(added) > 1
+	if isLarge {
+		added = added[:1] // The list must exist before it is replaced.
+	}
+	e := newEditor(text)
+	ok := true
+	for _, item := range added {
+		ok = ok && e.add(path{classesKey}, item, nil)
+	}
+	if ok && isLarge {
+		for i := range items {
+			items[i] = dashed(items[i])
+		}
+		ok = e.replace(path{classesKey}, strings.Join(items, "\n"))
+	}
+	if ok && means(e.text, updated, old) {
+		return e.text, nil
+	}
+	all, err := Encode(updated)
+	return string(all), err
 }
 
 // Set returns text with a new value for one key of the class.

@@ -178,7 +178,7 @@ func (j dailyJobs) blockAndUnblock() string {
 	j.do("see the form", chromedp.WaitVisible("dialog [name=reason]"))
 	j.fill("reason", reason)
 	j.press("Preview")
-	j.until(`["cannot renew a lease", " UTC and ", "by the DUID", "file elsewhere"].every((s) => text("dialog").includes(s))`)
+	j.until(`["cannot renew a lease", " UTC and ", "by the DUID"].every((s) => text("dialog").includes(s))`)
 	j.picture("block")
 	j.confirm("Block")
 	j.see("This device is blocked")

@@ -62,9 +62,10 @@ type Next struct {
 	Config *config.Config
 	Source string
 	origin *configfile.Origin // the base revision named in the text; nil if it names none
-	isFile bool               // the text is stored with fileMark
+	isFile bool               // the text is stored with storage.FileMark
 
-	isRollback bool
+	restores   uint64   // the revision of a rollback, otherwise 0
+	keptBlocks []string // the classes that withKept has inserted
 }
 
 // Set replaces the current configuration with the result of f, and returns the new revision. f must not
@@ -72,7 +73,7 @@ type Next struct {
 //
 // expected, if not nil, must be the current revision. If it is nil, an edit that loses a race is repeated on
 // the new configuration. validateOnly only checks the change, and returns the current revision. If both the
-// configuration and its text are the same as the current ones, nothing is proposed and unchanged is true.
+// configuration and its text are the same as the current ones, no revision is made and unchanged is true.
 func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, validateOnly bool,
 	f func(*State) (Next, error),
 ) (revision uint64, unchanged bool, err error) {
@@ -96,14 +97,19 @@ func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, v
 			return 0, false, err
 		}
 		now.pinDefaults(next.Config)
-		if next.Source == now.Source || validateOnly {
+		fileBlocks := now.fileBlocksOf(&next)
+		sameText := next.Source == now.Source && slices.Equal(fileBlocks, now.fileBlocks())
+		if sameText || validateOnly {
 			unchanged, err = equalConfig(now.Config, next.Config)
-			if err != nil || unchanged && next.Source == now.Source {
+			if err == nil && unchanged && next.isFile && !validateOnly {
+				err = noteFile(ctx, b, &now)
+			}
+			if err != nil || unchanged && sameText {
 				return now.Revision, unchanged, err
 			}
 		}
 		r, err := submit(ctx, b, &now, &next, storage.SetConfig{
-			Expected: now.Revision, Config: next.Config, Source: next.stored(),
+			Expected: now.Revision, Config: next.Config, Source: next.stored(fileBlocks),
 			Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
 		}, validateOnly)
 		if err == nil && validateOnly {
@@ -136,8 +142,11 @@ type State struct {
 	Now      lease.Instant
 	level    uint32
 	room     *historyRoom
-	// marksSince is the instant from which every file has fileMark. It is the start of feature level 7.
+	// marksSince is the instant from which every file has its mark. It is the start of feature level 7.
 	marksSince lease.Instant
+	// lastFile is the last file of the caller. Its Revision is 0 if the cluster remembers none.
+	lastFile     storage.LastFile
+	droppedFiles []storage.Revision // the last files of accounts that History no longer has
 }
 
 // Level returns the feature level of the cluster.
@@ -168,6 +177,8 @@ func Current(ctx context.Context, b api.Backend, stale bool) (State, error) {
 			p.Config = p.Compiled.Config
 		}
 		p.History = v.History()
+		p.lastFile, _ = v.LastFile(api.AuthorOf(ctx))
+		p.droppedFiles = v.DroppedFiles()
 		p.marksSince = v.Calendar().Began()
 	})
 	if h, ok := RevisionIn(p.History, p.Revision); ok {
@@ -240,7 +251,7 @@ func (s *Service) GetConfig(ctx context.Context, req *adminv1.GetConfigRequest,
 	revision := req.GetRevision()
 	err := s.Read(ctx, req.GetStale(), func(v storage.View) {
 		revision = cmp.Or(revision, v.Revision())
-		found, ok = RevisionIn(v.History(), revision)
+		found, ok = RevisionIn(append(v.History(), v.DroppedFiles()...), revision)
 	})
 	switch {
 	case err != nil:
@@ -328,8 +339,11 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 				return next, err
 			}
 			next, kept := withKept(now, next)
-			if req.GetOverwrite() || !req.GetProtect() && next.origin == nil {
+			if req.GetOverwrite() {
 				return next, nil
+			}
+			if !req.GetProtect() && next.origin == nil {
+				return next, checkAgainstLastFile(now, &next, kept, req)
 			}
 			from := baseOf(now, &next, req.ExpectedRevision, api.AuthorOf(ctx))
 			var theirs []*adminv1.Overwritten
@@ -362,7 +376,7 @@ func earlier(ctx context.Context, now *State, revision uint64, copies int64,
 	name = "revision " + strconv.FormatUint(revision, 10)
 	next, err = decodeSource(ctx, name, sourceOf(&old), classify.Check, copies)
 	next.isFile = false
-	next.isRollback = true
+	next.restores = revision
 	return name, next, err
 }
 

@@ -44,7 +44,7 @@ type endedRecords []reservation.Record
 
 // endedBy returns the records that end if next is applied.
 func endedBy(now *State, next *Next, book *reservation.Book) (out endedRecords) {
-	if next.isRollback { // It may undo the copying.
+	if next.restores != 0 { // It may undo the copying.
 		return nil
 	}
 	before := CopiedRecords(now.Config, book)

@@ -15,10 +15,29 @@ import (
 // Beyond it, their list or the whole text is regenerated, which loses comments.
 const keptLen = 4 << 20
 
-// keeping is the outcome for the reservations that commands have added and that a file lacks.
+// keeping is the outcome for the reservations and blocks that commands have added and that a file lacks.
 type keeping struct {
-	kept []placed
-	lost []config.Change // the reservations that would be invalid in the file
+	kept   []placed
+	blocks []string        // the classes of the kept blocks
+	lost   []config.Change // the reservations and blocks that would be invalid in the file
+}
+
+// lose records that the file removes an element.
+func (k *keeping) lose(at *config.Step) {
+	k.lost = append(k.lost, config.Change{Kind: config.Removed, Path: at.String(), At: at, Text: "removed"})
+}
+
+// without removes the kept reservations from lost, and each path that is listed again.
+func (k keeping) without(lost []config.Change) []config.Change {
+	listed := make(map[string]bool)
+	for _, p := range k.kept { // A diff shows it as removed if its subnet has another prefix.
+		listed[p.step().String()] = true
+	}
+	return slices.DeleteFunc(lost, func(c config.Change) bool {
+		again := listed[c.Path]
+		listed[c.Path] = true
+		return again
+	})
 }
 
 // placed is a reservation with its scope.
@@ -37,23 +56,32 @@ func (p placed) step() *config.Step {
 }
 
 // warnings explains why the configuration differs from the file.
-func (k keeping) warnings() []string {
-	if len(k.kept) == 0 {
-		return nil
+func (k keeping) warnings() (out []string) {
+	const kept = "added by a command, so kept although not in the file"
+	if len(k.kept) > 0 {
+		out = append(out, fmt.Sprintf("%v%s: %s: to remove a reservation, use dhcpctl reservation delete",
+			k.kept[0].step(), describeRest(len(k.kept)), kept))
 	}
-	more := ""
-	if n := len(k.kept) - 1; n > 0 {
-		more = fmt.Sprintf(", and %d more", n)
+	if len(k.blocks) > 0 {
+		out = append(out, fmt.Sprintf("class %s%s: %s: to remove a block, use dhcpctl block delete",
+			k.blocks[0], describeRest(len(k.blocks)), kept))
 	}
-	return []string{fmt.Sprintf("%v%s: added by a command, so kept although not in the file: to remove a "+
-		"reservation, use dhcpctl reservation delete", k.kept[0].step(), more)}
+	return out
 }
 
-// withKept returns a file with the reservations that commands have added to the current configuration
-// (design/configuration.md#record-or-file). It does not modify its arguments.
+// describeRest returns the words that follow the first of n elements.
+func describeRest(n int) string {
+	if n < 2 {
+		return ""
+	}
+	return fmt.Sprintf(", and %d more", n-1)
+}
+
+// withKept returns a file with the reservations and blocks that commands have added to the current
+// configuration (design/configuration.md#record-or-file). It does not modify its arguments.
 func withKept(now *State, file Next) (Next, keeping) {
 	var k keeping
-	if file.isRollback || now.Config == nil {
+	if file.restores != 0 || now.Config == nil {
 		return file, k
 	}
 	var from base
@@ -63,6 +91,7 @@ func withKept(now *State, file Next) (Next, keeping) {
 	if from.revision == now.Revision {
 		return file, k
 	}
+	k.insertBlocks(now, &file, from.config)
 	added := addedByCommands(now)
 	if from.config != nil { // The author has seen the other reservations, and may have removed them.
 		added = missingIn(from.config, added)
@@ -87,8 +116,7 @@ func (k *keeping) insert(file *Next, some []placed) {
 	case insertAll(file, some):
 		k.kept = append(k.kept, some...)
 	case len(some) == 1:
-		at := some[0].step()
-		k.lost = append(k.lost, config.Change{Kind: config.Removed, Path: at.String(), At: at, Text: "removed"})
+		k.lose(some[0].step())
 	default:
 		k.insert(file, some[:len(some)/2])
 		k.insert(file, some[len(some)/2:])
@@ -190,7 +218,7 @@ func addedByKea(now *State) map[client]bool {
 	}
 	added := make(map[client]bool)
 	mayBeFile := func(h *storage.Revision) bool {
-		return strings.HasPrefix(h.Source, fileMark) || h.At < now.marksSince && !byKea(h)
+		return strings.HasPrefix(h.Source, storage.FileMark) || h.At < now.marksSince && !byKea(h)
 	}
 	for i := len(now.History) - 1; i > 0 && !mayBeFile(&now.History[i]); i-- {
 		if !byKea(&now.History[i]) {

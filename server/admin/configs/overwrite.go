@@ -29,24 +29,25 @@ type base struct {
 	unnamed  bool           // the caller named no revision, so the text may be based on a later one, too
 }
 
-// fileMark begins the stored text of a file, which is a text that was applied without a heading
-// (design/configuration.md#concurrent-edits). The mark is a heading itself, so earlier releases hide it too.
-const fileMark = "# Revision 0 of the configuration\n"
-
-// stored returns the text of n for the history.
-func (n *Next) stored() string {
+// stored returns the text of n for the history. fileBlocks are its blocks that belong to files.
+func (n *Next) stored(fileBlocks []string) string {
+	marks := ""
 	if n.isFile {
-		return fileMark + n.Source
+		marks = storage.FileMark
 	}
-	return n.Source
+	if len(blockNames(n.Config)) > 0 {
+		marks += strings.Join(append([]string{fileBlocksMark}, fileBlocks...), " ") + "\n"
+	}
+	return marks + n.Source
 }
 
-// filesOf returns the stored revisions that an account has applied as files, oldest first. The first
+// filesOf returns the revisions of the history that the caller has applied as files, oldest first. The first
 // configuration of a cluster counts for every account, because it is nobody's change.
 func (p *State) filesOf(author string) (revisions []uint64) {
 	previous := ""
 	for _, h := range p.History {
-		if h.Revision == 1 || h.Author == author && strings.HasPrefix(h.Source, fileMark) && h.Source != previous {
+		isFile := strings.HasPrefix(h.Source, storage.FileMark) && h.Source != previous
+		if h.Revision == 1 || h.Author == author && isFile || h.Revision == p.lastFile.Revision {
 			revisions = append(revisions, h.Revision)
 		}
 		previous = h.Source
@@ -54,17 +55,23 @@ func (p *State) filesOf(author string) (revisions []uint64) {
 	return revisions
 }
 
-// lastFile returns the revision on which the next file of an account is based, or 0 if that is unknown.
+// baseOfFile returns the revision on which the next file of the caller is based, or 0 if that is unknown.
 // Releases before 0.7.0 have not marked files. So until the account has applied one, the most similar
 // revision counts as in those releases, provided that the account may have stored it with such a release.
-func (p *State) lastFile(source, author string) uint64 {
+func (p *State) baseOfFile(source, author string) uint64 {
 	var texts []string
 	for _, h := range p.History {
+		texts = append(texts, sourceOf(&h))
+	}
+	if h, ok := RevisionIn(p.droppedFiles, p.lastFile.Revision); ok {
 		texts = append(texts, sourceOf(&h))
 	}
 	nearest := configfile.Nearest(source, texts)
 	if nearest < 0 {
 		return 0
+	}
+	if p.lastFile.Revision != 0 {
+		return p.lastFile.Revision
 	}
 	var last uint64
 	if files := p.filesOf(author); len(files) > 0 {
@@ -90,7 +97,7 @@ func baseOf(now *State, next *Next, expected *uint64, caller string) base {
 	case expected != nil:
 		revision = *expected
 	default:
-		out := now.remembered(now.lastFile(next.Source, caller))
+		out := now.asFile(now.baseOfFile(next.Source, caller))
 		out.unnamed = true
 		return out
 	}
@@ -103,7 +110,7 @@ func (p *State) remembered(revision uint64) base {
 	if revision == p.Revision {
 		return base{revision: revision, config: p.Config}
 	}
-	for _, h := range p.History {
+	for _, h := range slices.Concat(p.droppedFiles, p.History) {
 		if h.Revision != revision || !p.room.fits(h.Source) {
 			continue
 		}
@@ -222,12 +229,18 @@ type ownRevisionFunc func(h *storage.Revision) bool
 // byNobody counts no revision as the caller's own.
 func byNobody(*storage.Revision) bool { return false }
 
-// ofOthers attributes each lost change to the newest revision after from that changed it and is not the
-// caller's own. It drops those that only the caller's own revisions changed. If there is too much text to
-// parse, or a text cannot be parsed, it attributes what it can and drops nothing.
-func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
-) []*adminv1.Overwritten {
-	list, mine := overwrittenMessages(now.Config, lost), make([]bool, len(lost))
+// byAuthor counts the revisions of one account as the caller's own.
+func byAuthor(author string) ownRevisionFunc {
+	return func(h *storage.Revision) bool { return h.Author == author }
+}
+
+// attributed attributes each lost change to the newest revision after from that changed it and is not the
+// caller's own. mine marks those that only the caller's own revisions changed. If there is too much text to
+// parse, or a text cannot be parsed, it attributes what it can, and mine is nil.
+func attributed(now *State, from base, own ownRevisionFunc, lost []config.Change,
+) (list []*adminv1.Overwritten, mine []bool) {
+	list = overwrittenMessages(now.Config, lost)
+	mine = make([]bool, len(lost))
 	open, left, after := len(list), attributedLen, now.Config
 	for i, h := range slices.Backward(now.History) {
 		if open == 0 || h.Revision <= from.revision {
@@ -236,14 +249,14 @@ func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
 		before := from
 		if h.Revision != from.revision+1 {
 			if i == 0 {
-				return list
+				return list, nil
 			}
 			earlier := now.History[i-1]
 			if left -= len(earlier.Source); left < 0 {
-				return list
+				return list, nil
 			}
 			if before = now.remembered(earlier.Revision); before.config == nil {
-				return list
+				return list, nil
 			}
 		}
 		changes := config.Diff(before.config, after, nil).Changes
@@ -259,43 +272,60 @@ func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
 			}
 		}
 	}
+	return list, mine
+}
+
+// ofOthers is attributed, without the changes that are known to be the caller's own.
+func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
+) []*adminv1.Overwritten {
+	list, mine := attributed(now, from, own, lost)
 	out := make([]*adminv1.Overwritten, 0, len(list))
 	for k, o := range list {
-		if !mine[k] {
+		if mine == nil || !mine[k] {
 			out = append(out, o)
 		}
 	}
 	return out
 }
 
-// overwrittenByApply returns the changes since from that next, which makes these changes, would undo.
+// overwrittenByApply returns the changes since from that next, which makes these changes, would undo. Those
+// that other accounts are known to have made since the caller's last file come first.
 func overwrittenByApply(now *State, from base, next *config.Config, changes []config.Change, kept keeping,
 ) []*adminv1.Overwritten {
-	lost := overwrittenBy(changes, now, from)
+	var lost, doubtful []config.Change
 	if from.unnamed {
-		lost = slices.DeleteFunc(lost, func(c config.Change) bool { return c.Kind != config.Removed })
-		lost = append(lost, reverted(now, from, next, changes)...)
+		lost, doubtful = undoneByFile(now, from, next, changes)
+	} else {
+		lost = overwrittenBy(changes, now, from)
 	}
-	lost = append(lost, kept.lost...)
-	listed := make(map[string]bool)
-	for _, p := range kept.kept { // A diff shows it as removed if its subnet has another prefix.
-		listed[p.step().String()] = true
+	var list []*adminv1.Overwritten
+	switch {
+	case !from.unnamed || now.lastFile.Revision == 0:
+	case from.revision == now.lastFile.Revision:
+		list = ofOtherAccounts(now, from, kept.without(slices.Clone(lost)))
+	default: // The text resembles no revision.
+		list = undoneOfOthers(now, now.asFile(now.lastFile.Revision), next, changes, kept)
 	}
-	lost = slices.DeleteFunc(lost, func(c config.Change) bool {
-		again := listed[c.Path]
-		listed[c.Path] = true
-		return again
-	})
-	return ofOthers(now, from, byNobody, lost)
+	listed := make(map[string]bool, len(list))
+	for _, o := range list {
+		listed[o.GetPath()] = true
+	}
+	lost = kept.without(slices.Concat(lost, doubtful, kept.lost))
+	lost = slices.DeleteFunc(lost, func(c config.Change) bool { return listed[c.Path] })
+	return append(list, ofOthers(now, from, byNobody, lost)...)
 }
 
-// reverted returns the changes that restore what from or a later revision had, or that remove an element that
-// a list has gained since. Each of these revisions may be the base of next. If there is too much text to
-// parse, every change of something that has changed since the last parsed revision counts.
-func reverted(now *State, from base, next *config.Config, changes []config.Change) (out []config.Change) {
+// undoneByFile returns the changes that remove what was added or changed since from, that restore what from
+// or a later revision had, or that remove an element that a list has gained since. Each of these revisions may
+// be the base of next. If there is too much text to parse, doubtful has every change of something that has
+// changed since the last parsed revision.
+func undoneByFile(now *State, from base, next *config.Config, changes []config.Change,
+) (lost, doubtful []config.Change) {
+	lost = overwrittenBy(changes, now, from)
+	lost = slices.DeleteFunc(lost, func(c config.Change) bool { return c.Kind != config.Removed })
 	left := attributedLen
-	for _, h := range now.History {
-		if h.Revision < from.revision || h.Revision == now.Revision || len(changes) == 0 {
+	for _, h := range now.since(from.revision) {
+		if h.Revision == now.Revision || len(changes) == 0 {
 			continue
 		}
 		earlier := from
@@ -303,22 +333,21 @@ func reverted(now *State, from base, next *config.Config, changes []config.Chang
 			earlier = now.remembered(h.Revision)
 		}
 		conflicts := overwrittenBy(changes, now, earlier)
-		left -= len(h.Source)
-		if left < 0 {
-			return append(out, conflicts...)
-		}
-		if len(conflicts) == 0 || earlier.config == nil {
-			continue
-		}
-		own := config.Diff(earlier.config, next, nil).Changes
-		dropped := config.DroppedElements(earlier.config, now.Config, next)
-		for _, c := range conflicts {
-			if !touches(own, c.At) || dropped[c.Path] {
-				out = append(out, c)
+		if len(conflicts) > 0 && earlier.config != nil {
+			own := config.Diff(earlier.config, next, nil).Changes
+			dropped := config.DroppedElements(earlier.config, now.Config, next)
+			for _, c := range conflicts {
+				if !touches(own, c.At) || dropped[c.Path] {
+					lost = append(lost, c)
+				}
 			}
 		}
+		left -= len(h.Source)
+		if left < 0 {
+			return lost, conflicts
+		}
 	}
-	return out
+	return lost, nil
 }
 
 // othersSince returns the changes by users other than mine, the caller, that a rollback to from would undo.
@@ -329,8 +358,7 @@ func othersSince(changes []config.Change, now *State, from base, mine string) []
 	}) {
 		return nil
 	}
-	own := func(h *storage.Revision) bool { return h.Author == mine }
-	return ofOthers(now, from, own, overwrittenBy(changes, now, from))
+	return ofOthers(now, from, byAuthor(mine), overwrittenBy(changes, now, from))
 }
 
 // touches reports whether changes affect an element, an element that contains it, or a part of it.
@@ -355,14 +383,10 @@ func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 			Type: "OVERWRITE", Subject: o.GetPath(), Description: describeOverwritten(o),
 		})
 	}
-	more := ""
-	if n := len(list) - 1; n > 0 {
-		more = fmt.Sprintf(", and %d more", n)
-	}
 	return &api.CallError{
 		Code: codes.FailedPrecondition, Details: []protoadapt.MessageV1{failed},
 		Text: fmt.Sprintf("%s: %s: %s%s: %s, or set overwrite (dhcpctl: --yes)",
-			name, why, describeOverwritten(list[0]), more, remedy),
+			name, why, describeOverwritten(list[0]), describeRest(len(list)), remedy),
 	}
 }
 

@@ -336,8 +336,7 @@ func blockNotes(b *block, t *target) []string {
 		notes = append(notes, fmt.Sprintf("Not blocked: %s, with the same DUID or client identifier. If that is "+
 			"the same machine, block each hardware address.", humanize.Commas(t.otherCards, deviceIdentifier.String)))
 	}
-	return append(notes, "If you keep the configuration in a file elsewhere, applying that file lifts the "+
-		"block. Add this to its classes:\n  - "+strings.ReplaceAll(b.yaml(), "\n", "\n    "))
+	return notes
 }
 
 // leaseNote says how long a blocked device keeps its addresses. d may be nil.

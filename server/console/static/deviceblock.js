@@ -29,10 +29,7 @@ async function drafted(request) {
   /** @type {{source: string, revision: string, notes: string[], comment: string}} */
   const draft = await post("/v1/devices:draftBlock", request);
   const change = await changeOf(draft);
-  const paragraphs = draft.notes.map((note) => {
-    const [words, ...yaml] = note.split("\n");
-    return [el("p", {}, words), yaml.length > 0 && el("pre.changed", { tabindex: 0, "aria-label": "Lines for the file" }, yaml.join("\n"))];
-  });
+  const paragraphs = draft.notes.map((note) => el("p", {}, note));
   return { ...change, note: paragraphs, apply: (/** @type {{comment: string}} */ more) => change.apply({ ...more, comment: more.comment || draft.comment }) };
 }
 

@@ -1,0 +1,124 @@
+package configs
+
+import (
+	"slices"
+	"strings"
+
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/config/blocklist"
+	"port67/storage/configfile"
+)
+
+// fileBlocksMark begins the line of a stored text that names the blocks that files have taken over
+// (design/configuration.md#blocked-devices). The line is a heading, so every release hides it.
+const fileBlocksMark = "# Revision 0 of the configuration, blocks of files:"
+
+// blockNames returns the names of the classes of c that block a device. c may be nil.
+func blockNames(c *config.Config) (names []string) {
+	if c == nil {
+		return nil
+	}
+	for i := range c.Classes {
+		if blocklist.Is(&c.Classes[i]) {
+			names = append(names, c.Classes[i].Name)
+		}
+	}
+	return names
+}
+
+// fileBlocks returns the names of the current blocks that a file has taken over.
+func (p *State) fileBlocks() []string { return p.fileBlocksAt(p.Revision, p.Config) }
+
+// fileBlocksAt returns the names of the blocks that belong to files in c, the configuration of a revision.
+// Earlier releases write no list, so the newest list or file up to that revision decides.
+func (p *State) fileBlocksAt(revision uint64, c *config.Config) []string {
+	names := blockNames(c)
+	revisions := p.History
+	if h, ok := RevisionIn(p.droppedFiles, revision); ok {
+		revisions = []storage.Revision{h}
+	}
+	for _, h := range slices.Backward(revisions) {
+		if h.Revision > revision {
+			continue
+		}
+		text, isFile := strings.CutPrefix(h.Source, storage.FileMark)
+		if rest, listed := strings.CutPrefix(text, fileBlocksMark); listed {
+			line, _, _ := strings.Cut(rest, "\n")
+			return among(names, strings.Fields(line))
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(text, name) })
+		if isFile || h.Revision == 1 {
+			return names
+		}
+	}
+	return nil
+}
+
+// fileBlocksOf returns the names of the blocks that belong to files once next is applied.
+func (p *State) fileBlocksOf(next *Next) []string {
+	if next.restores != 0 {
+		return p.fileBlocksAt(next.restores, next.Config)
+	}
+	names := blockNames(next.Config)
+	if !next.isFile {
+		return among(names, p.fileBlocks())
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(next.keptBlocks, name) })
+}
+
+// asFile returns a stored revision as the base of a file. It lacks the blocks that the node has inserted,
+// because the file's author has never had them.
+func (p *State) asFile(revision uint64) base {
+	file := p.remembered(revision)
+	if file.config == nil {
+		return file
+	}
+	own := p.fileBlocksAt(revision, file.config)
+	c := *file.config
+	c.Classes = slices.DeleteFunc(slices.Clone(c.Classes), func(k config.Class) bool {
+		return blocklist.Is(&k) && !slices.Contains(own, k.Name)
+	})
+	file.config = &c
+	return file
+}
+
+// among returns the names that all contains too.
+func among(names, all []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(all, name) })
+}
+
+// insertBlocks adds the blocks that commands have made to file, unless the file has their classes, or its
+// author has seen them in the configuration seen. seen may be nil.
+func (k *keeping) insertBlocks(now *State, file *Next, seen *config.Config) {
+	skipped := make(map[string]bool)
+	for _, name := range slices.Concat(now.fileBlocks(), blockNames(seen)) {
+		skipped[name] = true
+	}
+	for i := range file.Config.Classes {
+		skipped[file.Config.Classes[i].Name] = true
+	}
+	c := *file.Config
+	c.Classes = slices.Clip(c.Classes)
+	var names []string
+	for i := range now.Config.Classes {
+		if class := &now.Config.Classes[i]; !skipped[class.Name] && blocklist.Is(class) {
+			c.Classes = append(c.Classes, *class)
+			names = append(names, class.Name)
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	source, err := configfile.AppendClasses(file.Source, file.Config, &c)
+	if err != nil || len(c.Validate()) > 0 {
+		for _, name := range names {
+			k.lose(&config.Step{Kind: config.StepClass, Name: name})
+		}
+		return
+	}
+	file.Config = &c
+	file.Source = source
+	file.keptBlocks = names
+	k.blocks = names
+}
