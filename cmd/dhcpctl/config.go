@@ -207,8 +207,9 @@ func configApply(inv *invocation.Invocation) *cobra.Command {
 		Long: `Apply a configuration file on all nodes at once, and show the same preview as dhcpctl
 config diff. dhcpctl asks for confirmation if a client may lose its address, or if the
 file would undo changes that others have made since it was written. In a script, add
---yes to confirm. A script undoes changes by others with a warning, unless you add
---protect or the file names its revision.
+--yes to confirm. Without --yes, a script fails if the file would undo a change that
+another account has made since your last file. It undoes other listed changes with a
+warning, unless you add --protect or the file names its revision.
 
 --dry-run asks for no confirmation, so it can exit with 0 where a script needs --yes.
 To test whether clients would notice the file, use dhcpctl config diff --exit-code.
@@ -228,7 +229,7 @@ with --expect-revision, or else the last file that your account has applied.`,
 		},
 	}
 	e.AddTo(c.Flags())
-	configchange.AddProtectFlag(c)
+	configchange.AddProtectFlag(c, "without a terminal, also fail for your own edits and unknown authors")
 	return inv.Asks(c)
 }
 
@@ -300,6 +301,6 @@ A rollback does not change or restore reservations outside the configuration fil
 		},
 	}
 	e.AddTo(c.Flags())
-	configchange.AddProtectFlag(c)
+	configchange.AddProtectFlag(c, "without a terminal, fail if changes by others would be undone")
 	return inv.Asks(c)
 }

@@ -49,9 +49,9 @@ func byOthers(all []*adminv1.Overwritten) string {
 	return output.Count(uint64(len(all)), "change") + " by others"
 }
 
-// AddProtectFlag adds --protect. Commands without this flag always protect changes by others.
-func AddProtectFlag(c *cobra.Command) {
-	c.Flags().Bool("protect", false, "without a terminal, fail if changes by others would be undone")
+// AddProtectFlag adds --protect. Commands without this flag behave as if it were set.
+func AddProtectFlag(c *cobra.Command, usage string) {
+	c.Flags().Bool("protect", false, usage)
 }
 
 // protects reports whether a script has asked not to undo changes by others: with --protect, or with a text
@@ -63,7 +63,8 @@ func protects(c *cobra.Command, asked *adminv1.DiffConfigRequest) bool {
 }
 
 // judgeOverwritten returns what a person must confirm about the overwritten changes of d, as clauses. A
-// script gets an error instead if it protects these changes, and otherwise a warning.
+// script gets an error instead if it protects these changes or another account is known to have made one, and
+// otherwise a warning.
 func judgeOverwritten(inv *invocation.Invocation, c *cobra.Command, asked *adminv1.DiffConfigRequest,
 	d *adminv1.DiffConfigResponse,
 ) (why []string, err error) {
@@ -82,7 +83,7 @@ func judgeOverwritten(inv *invocation.Invocation, c *cobra.Command, asked *admin
 	switch {
 	case len(why) == 0 || inv.Interactive || inv.Yes:
 		return why, nil
-	case !protects(c, asked):
+	case !protects(c, asked) && !slices.ContainsFunc(others, (*adminv1.Overwritten).GetByAnotherAccount):
 		if !inv.DryRun {
 			fmt.Fprintf(inv.Err, "warning: %s; to fail instead, add --protect\n", strings.Join(actions, ", and "))
 		}

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
+	"port67/storage/config/blocklist"
 	"port67/storage/configfile"
 )
 
@@ -44,10 +44,11 @@ func statedChecksum(source string) string {
 }
 
 // isUneditedImport reports whether a text is as an import has written it. Release 1.0.0 has written no
-// checksum, so its texts count as edited only if no import could have written them.
-func isUneditedImport(source string) bool {
+// checksum, so its texts count as edited only if no import could have written them. d is the preview of the
+// next import.
+func isUneditedImport(source string, d *adminv1.DiffConfigResponse) bool {
 	if stated := statedChecksum(source); stated != "" {
-		return stated == checksumOf(source) || stated == checksumOf(withoutKept(source))
+		return stated == checksumOf(source) || stated == checksumOf(withoutKept(source, d))
 	}
 	if !strings.Contains(source, configfile.ImportedBegins) || strings.Contains(source, " service-address:") {
 		return false
@@ -61,16 +62,22 @@ func isUneditedImport(source string) bool {
 	return err == nil && sum(string(written)) == sum(source)
 }
 
-// withoutKept returns a text in the importer's layout without the reservations that a node has inserted
-// because commands have added them. It returns the text itself if it has no such reservation.
-func withoutKept(source string) string {
-	if !strings.Contains(source, "keep:") {
+// withoutKept returns a text in the importer's layout without the reservations and blocks that a node has
+// inserted because commands have added them. A block that d removes is not one of these. It returns the text
+// itself if it has no such element.
+func withoutKept(source string, d *adminv1.DiffConfigResponse) string {
+	if !strings.Contains(source, "keep:") && !strings.Contains(source, blocklist.Prefix) {
 		return source
 	}
 	c, _ := configfile.Decode("", []byte(source))
 	if c == nil {
 		return source
 	}
+	c.Classes = slices.DeleteFunc(c.Classes, func(k config.Class) bool {
+		at := config.Step{Kind: config.StepClass, Name: k.Name}
+		isChanged := func(change *adminv1.Change) bool { return change.GetPath() == at.String() }
+		return blocklist.Is(&k) && !slices.ContainsFunc(d.GetChanges(), isChanged)
+	})
 	isKept := func(r config.Reservation) bool { return r.Keep }
 	c.Reservations = slices.DeleteFunc(c.Reservations, isKept)
 	for i := range c.Subnets {
@@ -86,43 +93,61 @@ func withoutKept(source string) string {
 // resorted matches the lists whose order changes when a text is decoded.
 var resorted = regexp.MustCompile(`(always|never)-send6?: \[.*?\]`)
 
-// addUndoneEdits adds the changes that may undo edits of an imported file to d, the preview of the import of
-// source.
+// addUndoneEdits adds the changes that may undo edits of an imported file, or what sync has written, to d, the
+// preview of the import of source.
 func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, source string,
 	d *adminv1.DiffConfigResponse) error {
-	if len(d.GetChanges()) == 0 {
+	if len(d.GetChanges()) == 0 || d.GetRevision() == 0 {
 		return nil
 	}
-	var current *adminv1.Revision
-	for _, revision := range slices.Compact([]uint64{cmp.Or(d.GetBaseRevision(), d.Revision), d.Revision}) {
-		if revision == 0 { // The cluster has no configuration yet.
-			return nil
-		}
-		resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
-			adminv1.ConfigServiceClient.GetConfig, &adminv1.GetConfigRequest{Revision: revision})
-		if err != nil {
+	current, err := revisionLike(inv, c, d.GetRevision(), source)
+	if err != nil {
+		return err
+	}
+	what := "settings from dhcpctl sync"
+	if !strings.Contains(current.GetSource(), syncedBegins) {
+		what = "edits"
+		edited, err := hasUnlistedEdits(inv, c, current, d)
+		if err != nil || !edited {
 			return err
 		}
-		current = resp.GetRevision()
-		if isUneditedImport(current.GetSource()) { // The cluster has listed all later edits.
-			return nil
-		}
-	}
-	repeated, err := hasImported(inv, c)
-	if err != nil || !repeated {
-		return err
 	}
 	undone := undoneEdits(current, source, d)
 	if len(undone) > 0 {
-		fmt.Fprintln(inv.Err, "the active configuration has edits that an import replaces; to keep them and "+
-			"import only the leases, use --leases without FILE and --apply")
+		fmt.Fprintf(inv.Err, "the active configuration has %s that an import replaces; to keep them and "+
+			"import only the leases, use --leases without FILE and --apply\n", what)
 	}
 	d.Overwritten = append(d.Overwritten, undone...)
 	return nil
 }
 
-// hasImported reports whether any stored revision is from an import. The current text may not show that,
-// because tools that edit YAML drop its comments.
+// revisionLike fetches a revision whose text is about as long as source.
+func revisionLike(inv *invocation.Invocation, c *cobra.Command, revision uint64, source string,
+) (*adminv1.Revision, error) {
+	resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
+		adminv1.ConfigServiceClient.GetConfig, &adminv1.GetConfigRequest{Revision: revision})
+	return resp.GetRevision(), err
+}
+
+// hasUnlistedEdits reports whether the current revision may have edits of a converted text that d does not
+// list.
+func hasUnlistedEdits(inv *invocation.Invocation, c *cobra.Command, current *adminv1.Revision,
+	d *adminv1.DiffConfigResponse,
+) (bool, error) {
+	if isUneditedImport(current.GetSource(), d) {
+		return false, nil
+	}
+	if revision := d.GetBaseRevision(); revision != 0 && revision != d.GetRevision() {
+		base, err := revisionLike(inv, c, revision, current.GetSource())
+		if err != nil || isUneditedImport(base.GetSource(), d) { // The cluster has listed all later edits.
+			return false, err
+		}
+	}
+	return hasImported(inv, c)
+}
+
+// hasImported reports whether any stored revision is from an import or from sync. The current text may not
+// show that, because tools that edit YAML drop its comments.
 func hasImported(inv *invocation.Invocation, c *cobra.Command) (bool, error) {
 	history, err := listRevisions(inv, c)
 	if err != nil {
@@ -134,7 +159,8 @@ func hasImported(inv *invocation.Invocation, c *cobra.Command) (bool, error) {
 			return false, err
 		}
 		text := stored.GetSource()
-		if statedChecksum(text) != "" || strings.Contains(text, configfile.ImportedBegins) {
+		if statedChecksum(text) != "" || strings.Contains(text, configfile.ImportedBegins) ||
+			strings.Contains(text, syncedBegins) {
 			return true, nil
 		}
 	}

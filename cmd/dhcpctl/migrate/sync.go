@@ -24,10 +24,14 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp/classify"
 	"port67/storage/config"
+	"port67/storage/config/blocklist"
 	"port67/storage/configfile"
 )
 
 const syncFolderDefault = "/var/lib/port67-sync"
+
+// syncedBegins is the start of the texts that sync writes.
+const syncedBegins = "# Made by dhcpctl sync "
 
 // SyncNoun returns the commands that follow the files of a provisioning system.
 func SyncNoun(inv *invocation.Invocation) *cobra.Command {
@@ -133,7 +137,7 @@ func runSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (err erro
 	if err := j.convert(); err != nil {
 		return err
 	}
-	if err := j.addSite(c.CommandPath()); err != nil {
+	if err := j.addSite(); err != nil {
 		return err
 	}
 	result, err := applySync(inv, c, j)
@@ -162,7 +166,7 @@ func (j *syncJob) convert() error {
 }
 
 // addSite adds the settings of the site file to the converted configuration, and renders the result.
-func (j *syncJob) addSite(command string) error {
+func (j *syncJob) addSite() error {
 	site, err := os.ReadFile(j.run.Site)
 	if err != nil {
 		return err
@@ -186,8 +190,8 @@ func (j *syncJob) addSite(command string) error {
 	if err != nil {
 		return err
 	}
-	j.source = fmt.Sprintf("# Made by %s from %q and %q. Edit those files instead of this text.\n%s",
-		command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
+	j.source = fmt.Sprintf("%s%s from %q and %q. Edit those files instead of this text.\n%s", syncedBegins,
+		j.command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
 	digest := sha256.Sum256([]byte(j.source))
 	j.run.After.Digest = hex.EncodeToString(digest[:])
 	return j.checkLength()
@@ -221,7 +225,10 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncR
 	if err != nil {
 		return nil, err
 	}
-	base := j.run.Before.Base(history, j.revisionComment())
+	base, err := baseOfSync(inv, c, j, history)
+	if err != nil {
+		return nil, err
+	}
 	r := &syncResult{refusals: j.run.OfFiles(), attended: base == 0 || j.accept || inv.DryRun}
 	if base != 0 && j.run.Before.IsAt(history[0]) && j.run.Before.Digest == j.run.After.Digest {
 		r.revision = history[0].GetRevision() // A timer comes here most of the time, so no node parses the text.
@@ -253,6 +260,26 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncR
 	return r, finishSync(inv, c, j, r, history)
 }
 
+// baseOfSync returns the revision of the last run, or 0 if it is unknown. If the history has dropped that
+// revision, the cluster may still have it as the last file of the account.
+func baseOfSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, history []*adminv1.Revision,
+) (uint64, error) {
+	base := j.run.Before.Base(history, j.revisionComment())
+	if base != 0 || j.run.Before.Revision == 0 {
+		return base, nil
+	}
+	d, err := configchange.Diff(inv, c,
+		&adminv1.DiffConfigRequest{Source: j.source, Name: j.name(), ChangesOnly: true})
+	if err != nil || d.GetBaseRevision() == 0 {
+		return 0, err
+	}
+	last, err := revisionLike(inv, c, d.GetBaseRevision(), j.source)
+	if err != nil {
+		return 0, err
+	}
+	return j.run.Before.Base([]*adminv1.Revision{last}, j.revisionComment()), nil
+}
+
 // listRevisions returns the stored revisions, newest first.
 func listRevisions(inv *invocation.Invocation, c *cobra.Command) ([]*adminv1.Revision, error) {
 	resp, err := invocation.Call(inv, c, adminv1.NewConfigServiceClient,
@@ -276,7 +303,7 @@ func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base 
 	r.revision = d.GetRevision()
 	r.differs = len(d.GetChanges()) > 0
 	if !r.differs {
-		r.differs, err = hasOtherOrder(inv, c, j, d.GetRevision())
+		r.differs, err = differsOtherwise(inv, c, j, d.GetRevision())
 	}
 	if err != nil || !r.differs {
 		return err
@@ -298,8 +325,9 @@ func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base 
 	return nil
 }
 
-// hasOtherOrder reports whether the merged configuration differs from a revision in an order that matters.
-func hasOtherOrder(inv *invocation.Invocation, c *cobra.Command, j *syncJob, revision uint64) (bool, error) {
+// differsOtherwise reports whether the merged configuration must be applied although a node finds no changes
+// from a revision: because of an order that matters, or because changed files may take a block over.
+func differsOtherwise(inv *invocation.Invocation, c *cobra.Command, j *syncJob, revision uint64) (bool, error) {
 	now, err := configAt(inv, c, revision)
 	if err != nil {
 		return false, err
@@ -308,6 +336,9 @@ func hasOtherOrder(inv *invocation.Invocation, c *cobra.Command, j *syncJob, rev
 	next, problems := configfile.Decode(j.name(), []byte(j.source))
 	if len(problems) > 0 {
 		return false, errors.New(problems[0].String())
+	}
+	if j.run.Before.Digest != j.run.After.Digest && len(blocklist.All(next)) > 0 {
+		return true, nil
 	}
 	same, err := syncguard.SameOrder(now, next)
 	return !same, err

@@ -6,11 +6,16 @@ import (
 	"slices"
 
 	"port67/storage/config"
+	"port67/storage/config/blocklist"
 )
 
 // SameOrder reports whether two configurations, between which a node finds no changes, also have the same
 // order wherever it decides between settings, such as in classes. It modifies both configurations.
 func SameOrder(now, next *config.Config) (bool, error) {
+	now.Classes = slices.DeleteFunc(now.Classes, func(k config.Class) bool { // The nodes keep these blocks.
+		isSame := func(other config.Class) bool { return other.Name == k.Name }
+		return blocklist.Is(&k) && !slices.ContainsFunc(next.Classes, isSame)
+	})
 	a, errNow := withSortedHosts(now).Marshal()
 	b, errNext := withSortedHosts(next).Marshal()
 	return bytes.Equal(a, b), errors.Join(errNow, errNext)

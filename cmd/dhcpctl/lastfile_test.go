@@ -1,0 +1,60 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"port67/server/admin/admintest"
+	"port67/storage"
+)
+
+// colleagueAdds lets another account append each of the lines to the configuration, in a revision of its own.
+func (r rack) colleagueAdds(t *testing.T, lines ...string) {
+	t.Helper()
+	var text string
+	r.c.Read(func(v storage.View) { text = v.History()[len(v.History())-1].Source[len(storage.FileMark):] })
+	for _, line := range lines {
+		text += line + "\n"
+		admintest.ApplyAsColleague(t, r.c, text)
+	}
+}
+
+// fortyBlocks returns the lines of a list of classes that block forty devices.
+func fortyBlocks() (lines []string) {
+	for n := range 40 {
+		const class = `  - {name: blocked-%d, test: "pkt.hardware == '02:67:00:00:66:%02x'", ignore: on}`
+		lines = append(lines, fmt.Sprintf(class, n, n))
+	}
+	lines[0] = "classes:\n" + lines[0]
+	return lines
+}
+
+func TestConfigApply_JobBesideFortyChanges(t *testing.T) {
+	r := rack{newBooter(t, true, "2001:db8:72::21")}
+	apply := func(more string) string {
+		return "config apply " + fileWith(t, []byte("subnets:\n  - prefix: 10.72.0.0/24\n"+more))
+	}
+	r.says(0, apply("  - prefix: 10.73.0.0/24\n")+" --yes", "is active")
+	r.colleagueAdds(t, append([]string{"rapid-commit: on"}, fortyBlocks()...)...)
+	r.says(1, apply("")+" --dry-run", "1 change by others would be undone, starting with rapid-commit")
+	r.says(1, apply(""), "1 change by others would be undone, starting with rapid-commit")
+	r.says(0, apply("rapid-commit: on\n"), "and 39 more: added by a command.*is active")
+	r.colleagueAdds(t, "known-servers: 10.72.0.77")
+	r.says(1, apply("rapid-commit: on\n"), `known-servers: removed \(undoes revision \d+ by test\)`)
+	r.says(0, apply("rapid-commit: on\n")+" --yes", "is active")
+}
+
+func TestSync_BesideFortyBlocks(t *testing.T) {
+	r := rack{newBooter(t, true, "2001:db8:72::21")}
+	flags := " --site " + fileWith(t, []byte("# none\n")) + " --state " + filepath.Join(t.TempDir(), "state")
+	sync := func(more string) string {
+		return "sync isc " + fileWith(t, []byte("subnet 10.72.0.0 netmask 255.255.255.0 {}\n"+more)) + flags
+	}
+	r.says(0, sync("")+" --accept", "is active")
+	r.colleagueAdds(t, fortyBlocks()...)
+	r.says(0, sync("host a { hardware ethernet 02:67:00:00:02:01; fixed-address 10.72.0.5; }\n"), "is active")
+	r.says(0, "block list", "02:67:00:00:66:00.*02:67:00:00:66:27")
+}
