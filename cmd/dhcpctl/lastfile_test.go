@@ -41,9 +41,9 @@ func TestConfigApply_JobBesideFortyChanges(t *testing.T) {
 	r.colleagueAdds(t, append([]string{"rapid-commit: on"}, fortyBlocks()...)...)
 	r.says(1, apply("")+" --dry-run", "1 change by others would be undone, starting with rapid-commit")
 	r.says(1, apply(""), "1 change by others would be undone, starting with rapid-commit")
-	r.says(0, apply("rapid-commit: on\n"), "and 39 more: added by a command.*is active")
+	r.says(0, apply("rapid-commit: on\n"), "is active.*and 39 more: added by a command")
 	r.colleagueAdds(t, "known-servers: 10.72.0.77")
-	r.says(1, apply("rapid-commit: on\n"), `known-servers: removed \(undoes revision \d+ by test\)`)
+	r.says(1, apply("rapid-commit: on\n"), `10.72.0.77 \(undoes revision \d+ by test\)`)
 	r.says(0, apply("rapid-commit: on\n")+" --yes", "is active")
 }
 
