@@ -93,8 +93,8 @@ func withoutKept(source string, d *adminv1.DiffConfigResponse) string {
 // resorted matches the lists whose order changes when a text is decoded.
 var resorted = regexp.MustCompile(`(always|never)-send6?: \[.*?\]`)
 
-// addUndoneEdits adds the changes that may undo edits of an imported file, or what sync has written, to d, the
-// preview of the import of source.
+// addUndoneEdits adds the changes that may undo edits of an imported file, or what sync has written, to d,
+// the preview of the import of source.
 func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, source string,
 	d *adminv1.DiffConfigResponse) error {
 	if len(d.GetChanges()) == 0 || d.GetRevision() == 0 {

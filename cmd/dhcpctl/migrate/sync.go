@@ -327,7 +327,8 @@ func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base 
 
 // differsOtherwise reports whether the merged configuration must be applied although a node finds no changes
 // from a revision: because of an order that matters, or because changed files may take a block over.
-func differsOtherwise(inv *invocation.Invocation, c *cobra.Command, j *syncJob, revision uint64) (bool, error) {
+func differsOtherwise(inv *invocation.Invocation, c *cobra.Command, j *syncJob, revision uint64,
+) (bool, error) {
 	now, err := configAt(inv, c, revision)
 	if err != nil {
 		return false, err

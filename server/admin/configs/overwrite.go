@@ -316,9 +316,9 @@ func overwrittenByApply(now *State, from base, next *config.Config, changes []co
 }
 
 // undoneByFile returns the changes that remove what was added or changed since from, that restore what from
-// or a later revision had, or that remove an element that a list has gained since. Each of these revisions may
-// be the base of next. If there is too much text to parse, doubtful has every change of something that has
-// changed since the last parsed revision.
+// or a later revision had, or that remove an element that a list has gained since. Each of these revisions
+// may be the base of next. If there is too much text to parse, doubtful has every change of something that
+// has changed since the last parsed revision.
 func undoneByFile(now *State, from base, next *config.Config, changes []config.Change,
 ) (lost, doubtful []config.Change) {
 	lost = overwrittenBy(changes, now, from)
