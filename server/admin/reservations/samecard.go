@@ -1,6 +1,7 @@
 package reservations
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -18,12 +19,30 @@ import (
 	"port67/storage/reservation"
 )
 
-// withCard returns the reservations that have an address, and one of the cards.
+// startOf returns the address of r or, if it has none, the start of its prefix.
+func startOf(r *config.Reservation) netip.Addr { return cmp.Or(r.Address, r.Prefix.Addr()) }
+
+// keyOf returns the address of r or, if it has none, its prefix.
+func keyOf(r *config.Reservation) string {
+	if r.Address.IsValid() {
+		return r.Address.String()
+	}
+	return r.Prefix.String()
+}
+
+// identityOf returns the identifiers, the host name, the address and the prefix of r.
+func identityOf(r *adminv1.Reservation) *config.Reservation {
+	out := config.FromRecord(new(validCells(r)))
+	out.Prefix, _ = netip.ParsePrefix(r.GetPrefix())
+	return out
+}
+
+// withCard returns the reservations that have an address or a prefix, and one of the cards.
 func withCard(c *config.Config, book *reservation.Book, cards [][]byte) (found []*config.Reservation) {
 	add := func(r *config.Reservation) {
 		shares := slices.ContainsFunc(cards, func(card []byte) bool { return hasValue(r.Hardware, card) })
-		isKnown := func(o *config.Reservation) bool { return o.Address == r.Address }
-		if shares && r.Address.IsValid() && !slices.ContainsFunc(found, isKnown) {
+		isKnown := func(o *config.Reservation) bool { return startOf(o) == startOf(r) }
+		if shares && startOf(r).IsValid() && !slices.ContainsFunc(found, isKnown) {
 			found = append(found, r)
 		}
 	}
@@ -85,15 +104,15 @@ func (s *Service) inBothFamilies(ctx context.Context, req *adminv1.UpdateReserva
 	if card, ok := api.ParseHardware(req.GetKey()); ok && req.GetSubnet() == "" && ConcernsDevice(req) {
 		pair := withCard(conf.Config, book, [][]byte{card})
 		if len(pair) == 2 && len(twinsOf(conf, pair[0], pair)) == 1 {
-			req.Key = pair[0].Address.String()
+			req.Key = keyOf(pair[0])
 		}
 	}
 	stored, planned, err := s.beforeAndAfter(ctx, req)
 	if err != nil {
 		return nil, nil, err
 	}
-	was := config.FromRecord(new(validCells(stored)))
-	now := config.FromRecord(new(validCells(planned)))
+	was := identityOf(stored)
+	now := identityOf(planned)
 	others := withCard(conf.Config, book, was.Hardware)
 	twins := twinsOf(conf, was, others)
 	if len(twins) == 0 { // An earlier call may have changed only the twin.
@@ -133,17 +152,17 @@ func (s *Service) beforeAndAfter(ctx context.Context, req *adminv1.UpdateReserva
 // If the card is reserved on several links, the link or the host name must show that.
 func twinsOf(conf *config.Compiled, r *config.Reservation, others []*config.Reservation,
 ) (twins []*config.Reservation) {
-	sub, ok := conf.SubnetOf(r.Address)
+	sub, ok := conf.SubnetOf(startOf(r))
 	if !ok {
 		return nil
 	}
 	alone := !slices.ContainsFunc(others, func(o *config.Reservation) bool {
-		return o.Address != r.Address && o.Address.Is4() == r.Address.Is4()
+		return startOf(o) != startOf(r) && o.Address.Is4() == r.Address.Is4()
 	})
 	for _, o := range others {
 		switch {
 		case o.Address.Is4() == r.Address.Is4():
-		case sub.Link.Twin != nil && sub.Link.Twin.Contains(o.Address):
+		case sub.Link.Twin != nil && sub.Link.Twin.Contains(startOf(o)):
 			return []*config.Reservation{o}
 		case alone, r.Hostname != "" && strings.EqualFold(o.Hostname, r.Hostname):
 			twins = append(twins, o)
@@ -161,7 +180,7 @@ func lacking(a, b [][]byte) [][]byte {
 func twinRequest(req *adminv1.UpdateReservationRequest, twin, was, now *config.Reservation,
 ) *adminv1.UpdateReservationRequest {
 	out := &adminv1.UpdateReservationRequest{
-		Key: twin.Address.String(), Comment: req.GetComment(), ValidateOnly: req.GetValidateOnly(),
+		Key: keyOf(twin), Comment: req.GetComment(), ValidateOnly: req.GetValidateOnly(),
 		OldDeviceGone: req.GetOldDeviceGone(), Reservation: &adminv1.Reservation{},
 	}
 	fresh := lacking(now.Hardware, slices.Concat(was.Hardware, twin.Hardware))
@@ -182,7 +201,7 @@ func (s *Service) beforeReplacement(ctx context.Context, req *adminv1.UpdateRese
 	paths := req.GetUpdateMask().GetPaths()
 	if slices.Contains(paths, "hardware") || slices.Contains(paths, "address") {
 		if stored, _, err := s.lookUp(ctx, req.GetKey(), req.GetSubnet()); err == nil {
-			return config.FromRecord(new(validCells(stored)))
+			return identityOf(stored)
 		}
 	}
 	return &config.Reservation{}
@@ -191,10 +210,11 @@ func (s *Service) beforeReplacement(ctx context.Context, req *adminv1.UpdateRese
 // otherFamilyWarnings names the reservations in the other IP version that an update of was leaves behind.
 func (s *Service) otherFamilyWarnings(was *config.Reservation, resp *adminv1.UpdateReservationResponse,
 ) (warnings []string) {
-	if !was.Address.IsValid() {
+	if !startOf(was).IsValid() {
 		return nil
 	}
 	now := validCells(resp.GetReservation())
+	twin := resp.GetOtherFamily()
 	gone, fresh := lacking(was.Hardware, now.Hardware), lacking(now.Hardware, was.Hardware)
 	conf, book := s.inForce()
 	others := withCard(conf.Config, book, slices.Concat(was.Hardware, fresh))
@@ -202,18 +222,18 @@ func (s *Service) otherFamilyWarnings(was *config.Reservation, resp *adminv1.Upd
 		if o.Address.Is4() == was.Address.Is4() {
 			continue
 		}
-		command := "dhcpctl reservation update " + o.Address.String()
-		if staysBehind(conf, was.Address, now.Address, o.Address) {
+		command := "dhcpctl reservation update " + keyOf(o)
+		if o.Address.IsValid() && staysBehind(conf, was.Address, now.Address, o.Address) {
 			warnings = append(warnings, fmt.Sprintf("the device's reservation of %v stays in its subnet: if that "+
 				"subnet is not on the new link, run %s --address NEW", o.Address, command))
 		}
 		kept := lacking(o.Hardware, gone)
 		switch {
-		case len(gone) == 0, len(fresh) == 0, o.Address.String() == resp.GetOtherFamily().GetAddress():
+		case len(gone) == 0, len(fresh) == 0, keyOf(o) == cmp.Or(twin.GetAddress(), twin.GetPrefix()):
 		case len(kept) < len(o.Hardware):
 			cards := humanize.Each(slices.Concat(kept, lacking(fresh, kept)), config.FormatHardware)
 			warnings = append(warnings, fmt.Sprintf("%v stays reserved for the old card: to change it too, run "+
-				"%s --hardware %s", o.Address, command, strings.Join(cards, " --hardware ")))
+				"%s --hardware %s", keyOf(o), command, strings.Join(cards, " --hardware ")))
 		case len(o.Hardware) == 0 && len(o.DUID) > 0:
 			warnings = append(warnings, fmt.Sprintf("%v has the same host name, and stays reserved for its DUID: "+
 				"if the DUID has changed, run %s --client-id duid:NEW", o.Address, command))
