@@ -44,6 +44,7 @@ a script, add --yes to confirm, or --strict to fail.
 
 --old-device-gone covers only the rows that add a reservation, or give one another address
 or device. For other blocked rows, the output names the command that frees the address.
+Only the rows that the import adds or changes count for the exit code 5.
 
 With --source, the table is the complete list of that source's reservations, so missing
 reservations and columns are removed. A row with an address is then never a comment.
@@ -118,10 +119,13 @@ func deliverTable(inv *invocation.Invocation, c *cobra.Command, name string,
 	if err == nil && strict && resp.GetRefused() > 0 {
 		return invocation.Exit(invocation.ExitRefused)
 	}
-	if err != nil {
+	if err == nil {
+		err = checkSource(inv, c, req.GetSource(), resp, !req.ValidateOnly)
+	}
+	if err != nil || !apply {
 		return err
 	}
-	return checkSource(inv, c, req.GetSource(), resp, !req.ValidateOnly)
+	return checkFreed(inv, req.GetOldDeviceGone(), blocksOfChanges(resp))
 }
 
 // importTable imports a table that belongs to no source. name is the name of its file.
@@ -142,7 +146,7 @@ func importTable(inv *invocation.Invocation, c *cobra.Command, name string,
 			fmt.Fprintln(inv.Err, "nothing was changed (--strict)")
 			return invocation.Exit(invocation.ExitRefused)
 		}
-		return nil
+		return checkFreed(inv, apply && req.GetOldDeviceGone(), blocksOfChanges(resp))
 	}
 	if refused {
 		if err := confirmRows(inv, c, resp, all); err != nil {
@@ -155,7 +159,10 @@ func importTable(inv *invocation.Invocation, c *cobra.Command, name string,
 			return fmt.Errorf("%s: %w", sourceName(name), err)
 		}
 	}
-	return showRows(inv, resp, all, true)
+	if err := showRows(inv, resp, all, true); err != nil {
+		return err
+	}
+	return checkFreed(inv, req.GetOldDeviceGone(), blocksOfChanges(resp))
 }
 
 // importRows asks the cluster to compare a table with its reservations, or to import the table.

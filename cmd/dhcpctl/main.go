@@ -94,7 +94,8 @@ An empty argument or flag is refused, except for free texts and for values that 
 field. A flag that accepts one value cannot be given again with another value.
 
 Exit codes: 0 success; 1 refused or failed; 2 wrong usage; 3 no quorum, or no node can
-be reached; 4 dhcpctl rehearse found differences.`,
+be reached; 4 dhcpctl rehearse found differences; 5 a reservation is stored, but
+--old-device-gone has not freed its address or prefix.`,
 		Example: `  dhcpctl status
   dhcpctl doctor
   dhcpctl device list --state without-address

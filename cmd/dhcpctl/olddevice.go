@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,7 +24,10 @@ const oldDeviceHelp = `An address or a prefix stays booked for its old device, e
 deleted as by lease delete --force. If the device has no IPv6 address, it is enough that it
 has taken its new IPv4 address. A DHCPv6 client keeps its old address next to the new one.
 If the statement is wrong, two devices may use one address. --yes does not imply the
-statement.`
+statement.
+
+With --old-device-gone, the exit code is 5 if an address or a prefix of the change stays
+booked for another client. The reservation is stored nevertheless.`
 
 // familiesHelp explains when an update applies to both IP versions of a device.
 const familiesHelp = `An --address in another subnet moves only this reservation there. A new --hardware also
@@ -146,15 +150,59 @@ func describeFreed(freed *adminv1.FreedAddresses, applied bool) string {
 	return words.String()
 }
 
+// blocksOf returns the blocks of the addresses and prefixes of some reservations, which may be nil.
+func blocksOf(list ...*adminv1.Reservation) (blocks []*adminv1.BlockedAddress) {
+	for _, r := range list {
+		for x := r.GetBlocked(); x != nil; x = x.GetBlockedPrefix() {
+			blocks = append(blocks, x)
+		}
+	}
+	return blocks
+}
+
+// blocksOfChanges returns the blocks of the rows that an import adds or changes.
+func blocksOfChanges(resp *adminv1.ImportReservationsResponse) []*adminv1.BlockedAddress {
+	changed := map[string]bool{}
+	for _, r := range resp.GetRows() {
+		isChange := r.GetResult() == adminv1.ImportedRowResult_IMPORTED_ROW_RESULT_ADDED ||
+			r.GetResult() == adminv1.ImportedRowResult_IMPORTED_ROW_RESULT_CHANGED
+		if isChange && !r.GetWaits() {
+			changed[r.GetReservation().GetAddress()] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(resp.GetBlocked()), func(x *adminv1.BlockedAddress) bool {
+		return !changed[x.GetAddress()]
+	})
+}
+
+// checkFreed ends a command with ExitStillBooked if its declaration has left one of blocks booked. The
+// command has printed its result.
+func checkFreed(inv *invocation.Invocation, gone bool, blocks []*adminv1.BlockedAddress) error {
+	booked := slices.DeleteFunc(blocks, func(x *adminv1.BlockedAddress) bool {
+		return x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BOOKED
+	})
+	if !gone || len(booked) == 0 {
+		return nil
+	}
+	format := "dhcpctl: the reservation is stored, but %s stays booked for %s"
+	if inv.DryRun {
+		format = "dhcpctl: the reservation would be stored, but %s would stay booked for %s"
+	}
+	line := fmt.Sprintf(format, booked[0].GetAddress(), booked[0].GetHolder())
+	if len(booked) > 1 {
+		line += fmt.Sprintf(" (and %d more)", len(booked)-1)
+	}
+	fmt.Fprintln(inv.Err, line)
+	return invocation.Exit(invocation.ExitStillBooked)
+}
+
 // warnOfBlocks prints a warning for the first reservations whose addresses are blocked.
 func warnOfBlocks(inv *invocation.Invocation, list []*adminv1.Reservation) {
 	const shown = 10
 	var lines []string
-	for _, r := range list {
-		for x := r.GetBlocked(); x != nil; x = x.GetBlockedPrefix() {
-			if x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED {
-				lines = append(lines, output.DescribeBlock(x))
-			}
+	for _, x := range blocksOf(list...) {
+		if x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED {
+			lines = append(lines, output.DescribeBlock(x))
 		}
 	}
 	if more := len(lines) - shown; more > 0 {

@@ -147,7 +147,7 @@ func TestOldDevice_BothFamilies(t *testing.T) {
 		r.gets(system)
 		system.id += "01" // A reinstallation, in a subnet without a pool.
 		r.gets(system)
-		r.says(0, "reservation update 10.72.0.21 --old-device-gone", "update 2001:db8:72::21 --old-device-gone")
+		r.says(5, "reservation update 10.72.0.21 --old-device-gone", "update 2001:db8:72::21 --old-device-gone")
 		r.says(0, "reservation update "+key+" --old-device-gone", `\Alease 2001:db8:72::21 of \S+ deleted\n\z`)
 		if got, has := r.gets(system); !has {
 			t.Errorf("the new system lacks its address:\n%s", got)
@@ -187,7 +187,7 @@ func TestOldDevice_SparesAPoolClientUnlessItsAddressIsNamed(t *testing.T) {
 		"reservation update db --dry-run", "reservation update db", "reservation update db --hardware @22",
 		"reservation update 10.72.0.100 --hardware @23", r.table("10.72.0.100,@24,db\n") + " --apply",
 	} {
-		r.says(0, command+" --old-device-gone --yes", "booked for @50.*update 10.72.0.100 --old-device-gone")
+		r.says(5, command+" --old-device-gone --yes", "booked for @50.*update 10.72.0.100 --old-device-gone")
 		r.says(0, "lease show 10.72.0.100", "bound")
 	}
 	r.says(0, "reservation update 10.72.0.100 --old-device-gone", "of @50 deleted")
@@ -197,6 +197,15 @@ func TestOldDevice_SparesAPoolClientUnlessItsAddressIsNamed(t *testing.T) {
 	r.binds(0x52, "10.72.0.102")
 	r.says(0, "reservation add --address 10.72.0.102 --hardware @52 --hostname web", "added")
 	r.says(0, "reservation update web --hardware @53 --old-device-gone", "of @52 deleted")
+}
+
+// codesOfTwoRuns returns the exit codes of a command that is repeated, and leaves an address booked. The
+// second import of a table changes no row.
+func codesOfTwoRuns(command string) []int {
+	if strings.HasPrefix(command, "import") {
+		return []int{5, 0}
+	}
+	return []int{5, 5}
 }
 
 // family has the addresses of a test in one IP version.
@@ -231,8 +240,8 @@ func TestOldDevice_P5_ANewCardSparesAThirdMachine(t *testing.T) {
 			r.says(0, "reservation "+ending, "deleted|updated")
 			spares := func(command string) {
 				t.Helper()
-				for range 2 { // A script may repeat its command.
-					r.says(0, command+" --old-device-gone --yes", "booked for @50.*update "+f.first+" --old-device-gone")
+				for _, code := range codesOfTwoRuns(command) { // A script may repeat its command.
+					r.says(code, command+" --old-device-gone --yes", "booked for @50.*update "+f.first+" --old-device-gone")
 					r.says(0, "lease show "+f.first, "@50")
 				}
 			}
@@ -271,8 +280,8 @@ func TestOldDevice_P1_AMovedServerKeepsItsOldIPv6Address(t *testing.T) {
 			r.says(0, "reservation add --hardware @30 --hostname web --address "+four.first, "booked for @50")
 			r.says(0, "reservation add --hardware @30 --hostname web --address "+six.first, "if that device is off, run")
 		}
-		for range 2 {
-			r.says(0, statement+" --old-device-gone --yes", "update "+six.first+" --old-device-gone")
+		for _, code := range codesOfTwoRuns(statement) {
+			r.says(code, statement+" --old-device-gone --yes", "update "+six.first+" --old-device-gone")
 		}
 		r.takes(0x30, four, four.first)
 		r.says(0, "lease show "+six.first, "@50")
@@ -294,7 +303,7 @@ func TestOldDevice_P1_ANewIPv4AddressSaysNothingAboutIPv6(t *testing.T) {
 		r.takes(0x50, four, "10.72.0.100")
 		r.says(0, "lease release "+four.first, "released")
 		for range 2 {
-			r.says(0, "reservation update "+key+" --old-device-gone", "update "+six.first+" --old-device-gone")
+			r.says(5, "reservation update "+key+" --old-device-gone", "update "+six.first+" --old-device-gone")
 		}
 		r.takes(0x30, four, four.first)
 		r.says(0, "lease show "+six.first, "@50")
@@ -307,7 +316,7 @@ func TestOldDevice_P5_ASwapSparesAThirdMachine(t *testing.T) {
 	r.binds(0x50, "10.72.0.100")
 	r.says(0, "reservation add --address 10.72.0.100 --hardware @30 --hostname web", "booked for @50")
 	swap := r.table("10.72.0.100,@21,db\n10.72.0.21,@30,web\n") + " --apply --old-device-gone"
-	r.says(0, swap, "booked for @50.*of @21 deleted")
+	r.says(5, swap, "booked for @50.*of @21 deleted")
 	r.says(0, "lease show 10.72.0.100", "@50")
 }
 
@@ -316,7 +325,7 @@ func TestOldDevice_P5_ATableWithANewCardSparesTheHolderOfANewRow(t *testing.T) {
 	r := newRack(t, "")
 	r.binds(0x50, "10.72.0.100")
 	table := r.table("10.72.0.21,@22,db\n10.72.0.100,@30,printer\n")
-	r.says(0, table+" --apply --old-device-gone", "booked for @50.*of @21 deleted")
+	r.says(5, table+" --apply --old-device-gone", "booked for @50.*of @21 deleted")
 	r.says(0, "lease show 10.72.0.100", "@50")
 }
 
@@ -345,7 +354,7 @@ func TestOldDevice_SparesAPoolClientInTheOtherFamily(t *testing.T) {
 	r.binds(0x50, "10.72.0.100")
 	r.says(0, "reservation add --address 10.72.0.100 --hardware @30", "booked for @50")
 	r.says(0, "reservation add --address 2001:db8:72::30 --hardware @30 --hostname web", "added")
-	r.says(0, "reservation update web --old-device-gone", "booked for @50")
+	r.says(5, "reservation update web --old-device-gone", "booked for @50")
 	r.says(0, "lease release 10.72.0.100", "released")
 	r.says(0, "reservation update web --old-device-gone", "of @50 deleted")
 }
@@ -358,7 +367,7 @@ func TestOldDevice_Swap(t *testing.T) {
 	r.says(0, swap+" --old-device-gone", "of @22 to delete.*of @21 to delete")
 	r.says(0, swap+" --apply --yes", "booked for @22.*booked for @21")
 	const spared = "booked for @21.*booked for @22.*no lease deleted"
-	r.says(0, r.table("10.72.0.22,@21,db\n10.72.0.21,@22,renamed\n")+" --apply --old-device-gone", spared)
+	r.says(5, r.table("10.72.0.22,@21,db\n10.72.0.21,@22,renamed\n")+" --apply --old-device-gone", spared)
 	r.says(0, "reservation update 10.72.0.22 --old-device-gone", "of @22 deleted")
 	r.says(0, "reservation update 10.72.0.21 --old-device-gone", "of @21 deleted")
 	r.binds(0x21, "10.72.0.22")
@@ -380,7 +389,7 @@ func TestOldDevice_SparesAnotherHolderInTheOtherFamily(t *testing.T) {
 		r.says(0, "reservation add --address 10.72.0.30 --hardware @30 --hostname web", "added")
 		r.binds(0x30, "10.72.0.30")
 		for _, more := range []string{" --dry-run", "", ""} {
-			r.says(0, "reservation update "+key+" --hardware @31 --old-device-gone"+more, "update 2001:db8:72::21 --old-device-gone")
+			r.says(5, "reservation update "+key+" --hardware @31 --old-device-gone"+more, "update 2001:db8:72::21 --old-device-gone")
 		}
 		r.binds(0x31, "10.72.0.30")
 		r.says(0, "reservation update 2001:db8:72::21 --old-device-gone", "of @21 deleted")
@@ -511,11 +520,11 @@ func TestOldDevice_P5_APrefixOfAnotherRouterIsSpared(t *testing.T) {
 	r := newRouterRack(t)
 	r.delegates(0x50, "2001:db8:7200:3100::/56")
 	r.delegates(0x51, "2001:db8:7200:3200::/56")
-	r.says(0, "reservation update gw --prefix 2001:db8:7200:3000::/52 --hardware @42 --old-device-gone --yes",
+	r.says(5, "reservation update gw --prefix 2001:db8:7200:3000::/52 --hardware @42 --old-device-gone --yes",
 		"2001:db8:7200:3100::/56 is booked for @50.*lease delete 2001:db8:7200:3100::/56 --force")
-	r.says(0, "reservation update 2001:db8:7200:3000::/52 --old-device-gone", "no lease deleted")
+	r.says(5, "reservation update 2001:db8:7200:3000::/52 --old-device-gone", "no lease deleted")
 	r.says(0, "lease delete 2001:db8:7200:3100::/56 --force --yes", "deleted")
-	r.says(0, "reservation update 2001:db8:72::21 --old-device-gone", "no lease deleted.*booked for @51")
+	r.says(5, "reservation update 2001:db8:72::21 --old-device-gone", "no lease deleted.*booked for @51")
 	r.says(0, "reservation update 2001:db8:7200:3000::/52 --old-device-gone", "3200::/56 of @51 deleted")
 }
 
@@ -537,4 +546,31 @@ func TestBlocked_AListFindsTheAskerOnALargeLink(t *testing.T) {
 	r.c.Apply(binds...)
 	r.says(0, "reservation add --address 10.80.0.1 --circuit-id text:7", "cannot get its reserved address")
 	r.says(0, "reservation list", "cannot get its reserved address 10.80.0.1")
+}
+
+func TestOldDevice_ANewCardAlsoGetsThePrefixInTheOtherFamily(t *testing.T) {
+	const prefix = "2001:db8:7200:2100::/56"
+	for _, key := range []string{"10.72.0.21", prefix} {
+		r := newRack(t, "")
+		configure(t, r.c, strings.Replace(routerSite("", "@21"), `address: "2001:db8:72::21", `, "", 1))
+		r.delegates(0x21, prefix)
+		r.says(0, "reservation update "+key+" --hardware @22 --old-device-gone", "(of @21 deleted.*){2}")
+		r.binds(0x22, "10.72.0.21")
+		r.delegates(0x22, prefix)
+	}
+}
+
+func TestOldDevice_ExitCodeOfAnAddressThatStaysBooked(t *testing.T) {
+	r := newRack(t, "")
+	r.says(0, "reservation update db --hardware @22", "booked for @21")
+	const again = "reservation update db --hardware @22 --old-device-gone"
+	r.says(5, again+" --dry-run", "would be stored, but 10.72.0.21 would stay booked for @21")
+	r.says(5, again+" --note new -o json", `"blocked": +\{.*is stored, but 10.72.0.21 stays booked for @21`)
+	r.says(0, "reservation list -o wide", "new")
+
+	r.says(0, r.table("10.72.0.21,@22,db\n10.72.0.30,@30,web\n")+" --apply --old-device-gone", "booked for @21")
+	table := r.table("10.72.0.21,@23,db\n") + " --old-device-gone"
+	r.says(0, table, "1 to change")
+	r.says(5, table+" --apply --dry-run", "would stay booked")
+	r.says(5, table+" --apply", "1 changed.*stays booked")
 }

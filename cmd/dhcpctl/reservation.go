@@ -308,7 +308,11 @@ func addReservation(inv *invocation.Invocation, c *cobra.Command, e *configchang
 		words += "\nThe reservation is stored outside the configuration file, because nothing requires the file."
 	}
 	words += describeFreed(resp.GetFreed(), !inv.DryRun)
-	return inv.Report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), words)
+	err = inv.Report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), words)
+	if err != nil {
+		return err
+	}
+	return checkFreed(inv, old.gone, blocksOf(resp.GetReservation()))
 }
 
 // nextAddress is the value of --address that lets the cluster choose the address.
@@ -391,6 +395,16 @@ func updateReservation(inv *invocation.Invocation, c *cobra.Command, e *configch
 	if err != nil {
 		return err
 	}
+	if err := reportUpdate(inv, c, e, req, resp); err != nil {
+		return err
+	}
+	return checkFreed(inv, old.gone, blocksOf(resp.GetReservation(), resp.GetOtherFamily()))
+}
+
+// reportUpdate prints the result of an update.
+func reportUpdate(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags,
+	req *adminv1.UpdateReservationRequest, resp *adminv1.UpdateReservationResponse,
+) error {
 	warn(inv, resp.GetWarnings())
 	r, freed := resp.GetReservation(), describeFreed(resp.GetFreed(), !inv.DryRun)
 	if len(req.GetUpdateMask().GetPaths()) == 0 {

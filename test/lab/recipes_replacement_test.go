@@ -197,7 +197,7 @@ func (w workshop) replaceWithoutNode() {
 	w.says("lease delete 10.67.0.14 --force --without-node n3 --yes", "without-quorum")
 }
 
-// The check in reservations.md fails exactly if an address stays blocked, although dhcpctl exits with 0.
+// The check in reservations.md fails exactly if an address stays blocked. After the exit code 5, jq does not run.
 func TestRecipe_StillBlocked(t *testing.T) {
 	w := workshop{newBareRig(t, Options{IPv6: true, Config: replacementConfig + "reservation-sources: [{name: cmdb}]\n"})}
 	o := w.at(1)
@@ -220,13 +220,15 @@ func TestRecipe_StillBlocked(t *testing.T) {
 
 	t.Log("A third machine holds the address, so a statement about the old card frees nothing.")
 	holds("10.68.0.12", 9)
+	booked := "stays booked for " + w.card(9)
 	wants("dhcpctl reservation add --address 10.68.0.12 --hostname web --hardware "+w.card(3)+" -o json"+check, "false")
 	o.types("dhcpctl reservation add --address 2001:db8:68::12 --hostname web --hardware " + w.card(3))
 	for i, key := range []string{"10.68.0.12", "2001:db8:68::12"} {
-		wants("dhcpctl reservation update "+key+" --hardware "+w.card(4+i)+" --old-device-gone -o json"+check, "false")
+		wants("dhcpctl reservation update "+key+" --hardware "+w.card(4+i)+" --old-device-gone -o json"+check, booked)
 	}
 	o.writes("table", "address,hardware\n10.68.0.12,"+w.card(6)+"\n")
 	table := "dhcpctl import csv table --apply --old-device-gone -o json" + check
+	wants(table, booked)
 	wants(table, "false")
 	wants("dhcpctl reservation update 10.68.0.12 --old-device-gone -o json"+check, "true")
 	wants(table, "true")

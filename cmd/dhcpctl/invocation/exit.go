@@ -24,6 +24,7 @@ const (
 	ExitUsage       = 2
 	ExitUnreachable = 3
 	ExitDifferences = 4
+	ExitStillBooked = 5
 )
 
 // exitError ends a command that has already printed its result. code is the exit code.

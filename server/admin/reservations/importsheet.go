@@ -142,6 +142,9 @@ func (s *Service) carryOut(ctx context.Context, p *sheetPlan, req *adminv1.Impor
 	}
 	p.lasting = resp.GetRemarks()
 	resp.Remarks = slices.Concat(resp.GetRemarks(), p.leftBehind(), p.placeWarnings(ctx))
+	if !req.GetValidateOnly() { // A lease that has changed meanwhile is not deleted.
+		blocks = append(s.BlocksAt(addressesOf(stated)), blocks...)
+	}
 	s.listBlocks(req, resp, blocks)
 	p.list(func(r *sheetRow) bool { return p.source == nil || r.result != unchanged }).addTo(resp)
 	return resp, nil

@@ -74,14 +74,14 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []blocked.Block) {
 	}
 	var own config.Reservation
 	replaces := gone && p.replacesDevices()
-	all := api.FindBlocks(p.backend, p.rows, func(v storage.View, finder *blocked.Finder, r *sheetRow) (f found) {
+	all := api.FindBlocks(p.backend, p.rows, func(v storage.View, in *blocked.Finder, r *sheetRow) (f found) {
 		switch {
 		case !r.applies():
 		case r.record == "": // The reservation is in the configuration file.
-			f.blocks = finder.AllAt(v, api.StartOf(r.said().GetAddress()))
+			f.blocks = in.AllAt(v, api.StartOf(r.said().GetAddress()))
 		default:
 			own.Load(r.planned())
-			f.blocks = finder.All(v, &own)
+			f.blocks = in.All(v, &own)
 		}
 		if gone && r.result != unchanged && len(f.blocks) == 1 { // Only the file has prefixes, and does not change.
 			s := p.declarationOf(r)
@@ -105,6 +105,13 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []blocked.Block) {
 		}
 	}
 	return stated, append(ofChanges, others...)
+}
+
+func addressesOf(blocks []blocked.Block) (addresses []netip.Addr) {
+	for i := range blocks {
+		addresses = append(addresses, blocks[i].Addr)
+	}
+	return addresses
 }
 
 // listBlocks adds the blocks to resp.
