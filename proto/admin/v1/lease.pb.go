@@ -214,6 +214,8 @@ const (
 	// The booking ended without a renewal. This event is sent by WatchEvents and to event receivers, but is not
 	// in the history.
 	LeaseEventKind_LEASE_EVENT_KIND_EXPIRED LeaseEventKind = 8
+	// An operator imported a running lease, or a later end of it, from another server.
+	LeaseEventKind_LEASE_EVENT_KIND_IMPORTED LeaseEventKind = 9
 )
 
 // Enum value maps for LeaseEventKind.
@@ -228,6 +230,7 @@ var (
 		6: "LEASE_EVENT_KIND_CLEARED",
 		7: "LEASE_EVENT_KIND_DELETED",
 		8: "LEASE_EVENT_KIND_EXPIRED",
+		9: "LEASE_EVENT_KIND_IMPORTED",
 	}
 	LeaseEventKind_value = map[string]int32{
 		"LEASE_EVENT_KIND_UNSPECIFIED": 0,
@@ -239,6 +242,7 @@ var (
 		"LEASE_EVENT_KIND_CLEARED":     6,
 		"LEASE_EVENT_KIND_DELETED":     7,
 		"LEASE_EVENT_KIND_EXPIRED":     8,
+		"LEASE_EVENT_KIND_IMPORTED":    9,
 	}
 )
 
@@ -3021,7 +3025,7 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\x18LEASE_CHANGE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12LEASE_CHANGE_ADDED\x10\x01\x12\x18\n" +
 	"\x14LEASE_CHANGE_CHANGED\x10\x02\x12\x18\n" +
-	"\x14LEASE_CHANGE_REMOVED\x10\x03*\xa2\x02\n" +
+	"\x14LEASE_CHANGE_REMOVED\x10\x03*\xc1\x02\n" +
 	"\x0eLeaseEventKind\x12 \n" +
 	"\x1cLEASE_EVENT_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18LEASE_EVENT_KIND_OFFERED\x10\x01\x12\x1a\n" +
@@ -3031,7 +3035,8 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\x19LEASE_EVENT_KIND_DECLINED\x10\x05\x12\x1c\n" +
 	"\x18LEASE_EVENT_KIND_CLEARED\x10\x06\x12\x1c\n" +
 	"\x18LEASE_EVENT_KIND_DELETED\x10\a\x12\x1c\n" +
-	"\x18LEASE_EVENT_KIND_EXPIRED\x10\b*\x93\x01\n" +
+	"\x18LEASE_EVENT_KIND_EXPIRED\x10\b\x12\x1d\n" +
+	"\x19LEASE_EVENT_KIND_IMPORTED\x10\t*\x93\x01\n" +
 	"\x10HistoryGapReason\x12\"\n" +
 	"\x1eHISTORY_GAP_REASON_UNSPECIFIED\x10\x00\x12\x1f\n" +
 	"\x1bHISTORY_GAP_REASON_SNAPSHOT\x10\x01\x12\x1b\n" +
