@@ -101,7 +101,7 @@ func (t *trial) run() (refusal error) {
 	if t.doubtsName() {
 		tried.Name = t.own.Name
 		got, err := t.parse()
-		if err != nil || hidesMore(got, plain) || !slices.Equal(got.Structure, plain.Structure) {
+		if err != nil || isWorse(got, plain) || !slices.Equal(got.Structure, plain.Structure) {
 			return t.refusal("name", err)
 		}
 	}
@@ -114,7 +114,7 @@ func (t *trial) run() (refusal error) {
 		switch what := fmt.Sprintf("label %q", l.Key); {
 		case errors.Is(err, scriptsyntax.ErrLimit):
 			return t.refusal(what, err)
-		case err == nil && !hidesMore(got, plain):
+		case err == nil && !isWorse(got, plain):
 			refusal = nil // This label may complete an earlier label.
 		case refusal == nil:
 			refusal = t.refusal(what, err)
@@ -167,9 +167,10 @@ func (t *trial) refusal(what string, cause error) error {
 		t.format, remedy)
 }
 
-// hidesMore reports whether a value begins a hidden part of o. plain is the outline with stand-ins.
-func hidesMore(o, plain scriptsyntax.Outline) bool {
-	return !slices.EqualFunc(o.Hidden, plain.Hidden, func(got, want string) bool {
+// isWorse reports whether a value has no known form, or begins a hidden part of o. plain is the outline with
+// stand-ins.
+func isWorse(o, plain scriptsyntax.Outline) bool {
+	return o.Unknown > plain.Unknown || !slices.EqualFunc(o.Hidden, plain.Hidden, func(got, want string) bool {
 		beginning, _, _ := strings.Cut(want, standIn)
 		return strings.HasPrefix(got, beginning)
 	})

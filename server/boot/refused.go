@@ -163,9 +163,9 @@ func (k *Checker) shapeOf(r *reservation.Record) string {
 // shape returns text with an x in the place of each word. A word begins with an ASCII letter or a digit, and
 // may contain the signs of Base64, so that hashes and keys have few shapes. The result keeps the beginning of
 // a password hash, because only some kinds of hash are allowed. Letters and digits also matter in an entity
-// of XML, in a number or a keyword of JSON, and in a date of YAML.
+// of XML, in a number or a keyword of JSON, and in a number or a time of YAML.
 func shape(text string) string {
-	if strings.Contains(text, "&") && strings.Contains(text, ";") || scriptsyntax.LooksLikeDate(text) {
+	if strings.Contains(text, "&") && strings.Contains(text, ";") || scriptsyntax.HasUnknownWord(text) {
 		return text
 	}
 	var out []byte

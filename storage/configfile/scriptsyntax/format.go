@@ -46,6 +46,7 @@ func (f Format) IsYAML() bool { return f == YAML || f == CloudInit }
 type Outline struct {
 	Structure []token.Type // the punctuation of lists and mappings
 	Hidden    []string     // comments, anchors and local tags, which are not part of any value
+	Unknown   int          // the number of parts whose form cloud-init is not known to read
 }
 
 // Of returns the format that the name or the beginning of a file suggests.

@@ -51,37 +51,14 @@ func hideQuestionMarks(text string) string {
 var leadingTab = regexp.MustCompile(`([|>][-+]?[ \t]*(?:#.*)?\r?\n[ \r\n]* )\t`)
 
 // IsPlain reports whether YAML reads all of a value as text, both with and without quotes.
-func IsPlain(value string) bool { return plainText.MatchString(value) && !LooksLikeDate(value) }
-
-var date = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
-
-// LooksLikeDate reports whether PyYAML reads a value without quotes as a date.
-func LooksLikeDate(value string) bool {
-	return len(value) == len("2006-01-02") && date.MatchString(value)
-}
-
-// failsInPython reports whether n contains a word without quotes for which PyYAML cannot construct a value:
-// a date that does not exist, or one of the signs that YAML 1.1 reserves for keys.
-func failsInPython(n *yaml.Node) bool {
-	if n.Kind == yaml.ScalarNode && n.Style == 0 {
-		noSuchDay := LooksLikeDate(n.Value) && (n.ShortTag() != "!!timestamp" || n.Value < "0001")
-		return noSuchDay || n.Value == "=" || n.Value == "<<"
-	}
-	for i, child := range n.Content {
-		isKey := n.Kind == yaml.MappingNode && i%2 == 0
-		if !isKey && failsInPython(child) {
-			return true
-		}
-	}
-	return false
-}
+func IsPlain(value string) bool { return plainText.MatchString(value) && IsKnownWord(value) }
 
 // CheckLimits returns an ErrLimit if a script is in YAML, and exceeds a limit of that format.
 func CheckLimits(name, text string) error {
 	if !Of(name, text).IsYAML() {
 		return nil
 	}
-	if err := YAML.checkYAML(text); errors.Is(err, ErrLimit) {
+	if _, err := YAML.checkYAML(text); errors.Is(err, ErrLimit) {
 		return err
 	}
 	return nil
@@ -90,7 +67,7 @@ func CheckLimits(name, text string) error {
 // parseYAML takes the outline from a second library, because the first has no tokens.
 func (f Format) parseYAML(text string) (o Outline, err error) {
 	text = leadingTab.ReplaceAllString(text, "${1}x")
-	err = f.checkYAML(text)
+	o.Unknown, err = f.checkYAML(text)
 	if errors.Is(err, ErrLimit) {
 		return o, err
 	}
@@ -106,10 +83,11 @@ func (f Format) parseYAML(text string) (o Outline, err error) {
 	return o, err
 }
 
-// checkYAML parses all documents of a text, without writing out their aliases.
-func (f Format) checkYAML(text string) error {
+// checkYAML parses all documents of a text, without writing out their aliases. It returns
+// Outline.Unknown.
+func (f Format) checkYAML(text string) (unknown int, err error) {
 	if len(text) > lengthMax {
-		return errLength
+		return 0, errLength
 	}
 	if f != CloudInit {
 		text = hideQuestionMarks(text)
@@ -121,17 +99,17 @@ func (f Format) checkYAML(text string) error {
 		err := decoder.Decode(&document)
 		switch {
 		case errors.Is(err, io.EOF):
-			return nil
+			return unknown, nil
 		case err != nil && strings.Contains(err.Error(), "exceeded max depth"): // The library's own limit.
-			return errDepth
+			return 0, errDepth
 		case err != nil:
-			return ErrInvalid
+			return 0, ErrInvalid
 		}
 		if err := size.add(&document, 0); err != nil {
-			return err
+			return 0, err
 		}
-		if f == CloudInit && failsInPython(&document) {
-			return ErrInvalid
+		if f == CloudInit {
+			unknown += countUnknown(&document)
 		}
 	}
 }
