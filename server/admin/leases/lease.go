@@ -304,6 +304,10 @@ func (s *Service) QuarantineLease(ctx context.Context, req *adminv1.QuarantineLe
 			}
 		}
 		outlook = v.Outlook(command)
+		if a.Is6() && l.Status != lease.Bound {
+			outlook.Detail = "an IPv6 address can be quarantined only while it is bound: add it to exclude in the " +
+				"configuration of its subnet"
+		}
 	})
 	if err != nil {
 		return nil, err

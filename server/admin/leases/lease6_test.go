@@ -1,6 +1,7 @@
 package leases_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -143,6 +144,10 @@ func TestChangeLease_DelegatedPrefix(t *testing.T) {
 	out, err := client.QuarantineLease(admintest.Deadline(t), &adminv1.QuarantineLeaseRequest{Address: "2001:db8:67::5"})
 	if err != nil || out.GetLease().GetStatus() != adminv1.LeaseStatus_LEASE_STATUS_DECLINED {
 		t.Errorf("address taken out of service: %v, %v", out, err)
+	}
+	_, err = client.QuarantineLease(admintest.Deadline(t), &adminv1.QuarantineLeaseRequest{Address: "2001:db8:67::9a"})
+	if err == nil || !strings.Contains(err.Error(), "only while it is bound") {
+		t.Errorf("a free address: got %v, want a refusal with its true reason", err)
 	}
 }
 
