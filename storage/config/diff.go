@@ -120,11 +120,20 @@ func sameStored(a, b any) bool {
 // Strands returns why the holder of l may keep the lease under old, but not under c. Otherwise it returns "".
 // A lease does not show the classes of its client, so only the classes known and unknown count.
 func (c *Compiled) Strands(old *Compiled, l *lease.Lease) string {
-	if why := c.stranded(l); why != "" && old.stranded(l) == "" {
-		return why
+	why := c.stranded(l)
+	if why == "" || old.stranded(l) != "" {
+		return ""
 	}
-	return ""
+	if _, served := c.SubnetOf(l.Addr); !served { // A pool of prefixes may lie outside its subnet.
+		was, _ := old.SubnetOf(l.Addr)
+		if _, stays := c.Subnet(was.Home().Prefix); stays {
+			return inNoPool
+		}
+	}
+	return why
 }
+
+const inNoPool = "it is in no pool"
 
 // stranded returns why the holder of l may not keep the lease under c, or "" if it may.
 func (c *Compiled) stranded(l *lease.Lease) string {
@@ -148,7 +157,7 @@ func (c *Compiled) stranded(l *lease.Lease) string {
 	}
 	p, ok := s.PoolOf(l.Addr)
 	if !ok {
-		return "it is in no pool"
+		return inNoPool
 	}
 	if p.Length != l.Bits {
 		return "its pool " + p.Range.String() + " delegates prefixes of another length"

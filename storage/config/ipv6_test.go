@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"port67/storage/lease"
 )
 
 // rangeOf reads an IPv4 or IPv6 range.
@@ -282,5 +284,19 @@ func TestLevel_SentNames(t *testing.T) {
 	r := Reservation{Settings: Settings{AlwaysSend6: []uint16{23, 39}}}
 	if level := r.Level(); level != 10 {
 		t.Errorf("a reservation needs level %d, want 10", level)
+	}
+}
+
+func TestStrands_APrefixWhosePoolIsGone(t *testing.T) {
+	old, _ := Compile(floor(t))
+	l := lease.Lease{Addr: addr("2001:db8:1000:100::"), Bits: 56, Client: lease.PrefixesKey(1, []byte("router"))}
+	withoutPool := floor(t)
+	withoutPool.Subnets[1].Pools = withoutPool.Subnets[1].Pools[:1]
+	withoutSubnet := &Config{Subnets: floor(t).Subnets[:1]}
+	for want, c := range map[string]*Config{"it is in no pool": withoutPool, "its subnet is gone": withoutSubnet} {
+		next, _ := Compile(c)
+		if got := next.Strands(old, &l); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
