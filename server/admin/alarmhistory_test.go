@@ -40,6 +40,7 @@ type night struct {
 	strays int  // devices behind an unknown relay agent
 	cutOff bool // n2 has no contact
 
+	status   func(*membership.Status) // changes the status of all nodes; may be nil
 	third    func(*membership.Member) // changes the status of n3; may be nil
 	reported *adminv1.Alarm           // by the other nodes; may be nil
 }
@@ -58,6 +59,9 @@ func (n nightNode) Status() membership.Status {
 	defer n.mu.Unlock()
 	if st.Self = n.id; n.cutOff && n.id != admintest.Self {
 		st.Leader, st.LossesBearable = "", -1
+	}
+	if n.status != nil {
+		n.status(&st)
 	}
 	if n.third != nil {
 		n.third(&st.Members[2])
@@ -273,6 +277,31 @@ func TestAlarmHistory_EpisodesOfDifferentNodes(t *testing.T) {
 			<-time.After(3 * time.Minute)
 		}
 		n.wantHistory("afterwards", 0, "quorum_lost: 2 times, 2m0s, 0 devices, [n1 n2], active: false")
+	})
+}
+
+// A node that has stopped seems to run for some seconds, and seems to lead if it was the leader.
+func TestAlarmHistory_BlamesTheNetworkOnlyForALastingFault(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		n := newNight(t)
+		during := func(d time.Duration, status func(*membership.Status)) {
+			n.change(func() { n.status = status })
+			<-time.After(d)
+		}
+		unreached := func(st *membership.Status) { st.Leader, st.LeaderOfOthers = "", st.Members[2].Node.ID }
+		leaderless := func(st *membership.Status) { st.Leader = "" }
+		during(3*time.Second, unreached)
+		during(8*time.Second, leaderless)
+		during(time.Minute, func(st *membership.Status) { st.Leader, st.LossesBearable = "", -1 })
+		during(time.Minute, nil)
+		const lost = "quorum_lost: 1 times, 1m0s, 0 devices, [n1 n2], active: false"
+		n.wantHistory("after two stops", 0, lost)
+		during(time.Minute, unreached)
+		during(time.Minute, nil)
+		during(8*time.Second, leaderless)
+		during(time.Minute, nil)
+		n.wantHistory("after faults of the network", 0, "no_leader: 1 times, 0s, 0 devices, [n1 n2], active: false",
+			"calls_fail: 1 times, 1m0s, 0 devices, [n1 n2], active: false", lost)
 	})
 }
 

@@ -62,17 +62,19 @@ func (fi *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, activ
 
 // addCluster adds the alarms about the quorum, the leader, and unfinished work on the cluster.
 func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *Outlook) {
-	if st.Leader != "" || st.LeaderOfOthers != "" || st.LossesBearable < 0 || fi.alarms.led.IsZero() {
-		fi.alarms.led = time.Now()
+	if st.Leader != "" || st.LeaderOfOthers != "" || st.LossesBearable < 0 {
+		fi.alarms.leaderless = time.Time{}
+	} else if fi.alarms.leaderless.IsZero() {
+		fi.alarms.leaderless = time.Now()
 	}
-	switch without := time.Since(fi.alarms.led); {
+	switch without := time.Since(fi.alarms.leaderless); {
 	case st.LossesBearable < 0:
 		details := "the quorum is lost: new clients get no address, and existing leases gradually expire"
 		if st.ServedWithoutQuorum > 0 {
 			details = "the quorum is lost: " + describeNoQuorum(st) + ", and their leases gradually expire"
 		}
 		alarms.add(quorumLost.of("", &Alarm{Subject: "quorum", Text: quorumMargin(*st), Details: details}))
-	case without > settleTime:
+	case !fi.alarms.leaderless.IsZero() && without >= settleTime:
 		alarms.add(noLeader.of("", &Alarm{
 			Subject: "leader", Text: "new clients get no address, although a majority is running",
 			Age: knownAge(without),

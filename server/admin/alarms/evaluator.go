@@ -168,7 +168,8 @@ type alarms struct {
 	peers peerAlarms
 	diary diary
 	pause pauseWatch
-	led   time.Time // when the cluster last had a leader, or no quorum
+	// leaderless is the time since which the evaluations have found a quorum without a leader, or zero.
+	leaderless time.Time
 	// audited is the number of the last audit record that was searched for backups.
 	audited uint64
 	// outdated is true if a mute or the configuration has changed since the last evaluation began.

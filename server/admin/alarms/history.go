@@ -102,6 +102,9 @@ func (d *diary) write(m *localstore.Store, s *Evaluation, st *membership.Status,
 	all = all || now.Sub(d.noted) >= noteEvery
 	for key, e := range d.open {
 		if entryKey(s.alarms[key.subject]) != entryKey(e.peak) {
+			if e.key == "" && kindOf(e.peak) == noLeader && st.Leader != "" { // So a majority was running.
+				e.key = entryKey(e.peak)
+			}
 			e.note(m, string(st.Self))
 			delete(d.open, key)
 			all = true // The note of the leader must cover the time of this alarm.
@@ -128,15 +131,13 @@ func (d *diary) write(m *localstore.Store, s *Evaluation, st *membership.Status,
 			e.peak = a
 		}
 		e.last, e.devices, e.seenBy = now, max(e.devices, a.GetDeviceCount()), union(e.seenBy, a.GetSeenBy())
-		// A node loses and finds its contacts one after the other, so such an alarm must last a moment.
-		contact := slices.Contains(
-			[]alarmKind{quorumLost, commitsStalled, logUnapplied, nodeNotResponding, callsFail, noMargin}, kindOf(a))
-		if e.key == "" && (!contact || now.Sub(e.first) >= AlarmPause) {
+		wait := timeToConfirm(kindOf(a))
+		if e.key == "" && now.Sub(e.first) >= wait {
 			e.key, due = entryKey(a), true
 			if e.planned {
 				e.key += plannedSuffix
 			}
-			if contact && st.LossesBearable < 0 {
+			if wait > 0 && st.LossesBearable < 0 {
 				e.key += noQuorumSuffix
 			}
 		}
@@ -144,6 +145,18 @@ func (d *diary) write(m *localstore.Store, s *Evaluation, st *membership.Status,
 			e.note(m, string(st.Self))
 		}
 	}
+}
+
+// timeToConfirm returns how long an alarm must last before it is noted. It is 0 except for the alarms about
+// lost contact, because a node loses and finds its contacts one after the other.
+func timeToConfirm(k alarmKind) time.Duration {
+	switch {
+	case k == callsFail, k == noLeader: // These blame the network, but a stopped node seems to run for 3 s.
+		return settleTime
+	case slices.Contains([]alarmKind{quorumLost, commitsStalled, logUnapplied, nodeNotResponding, noMargin}, k):
+		return AlarmPause
+	}
+	return 0
 }
 
 // writeLeader notes the time for which this node leads with a quorum.
