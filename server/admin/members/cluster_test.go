@@ -378,3 +378,15 @@ func TestPredecessor_P1_IsAnAlarmAndKeepsTheRecovery(t *testing.T) {
 		t.Errorf("recovery end: %v, want a refusal that names the old node", err)
 	}
 }
+
+// A node that is not responding may well have applied the entry, and waiting does not help.
+func TestCompareNodes_ANodeThatIsNotResponding(t *testing.T) {
+	c := admintest.Sample(t)
+	client := adminv1.NewClusterServiceClient(admintest.Connect(t, c))
+	c.Lose(storage.ErrNoLeader)
+	resp, err := client.CompareNodes(admintest.Deadline(t), &adminv1.CompareNodesRequest{})
+	const want = "node n3: it is not responding"
+	if got := strings.Join(resp.GetDifferences(), "\n"); err != nil || !strings.Contains(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}

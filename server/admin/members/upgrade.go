@@ -53,6 +53,9 @@ func (r levelSupport) outlook(level uint32) string {
 	switch {
 	case r.most == 0:
 		return ""
+	case r.common > level+1 && r.common == r.most: // The nodes may have skipped releases.
+		return fmt.Sprintf("every node supports level %d; until you run `dhcpctl cluster upgrade finalize`, "+
+			"you can go back by one release; going back further needs a backup from that older release", r.common)
 	case r.common > level && r.common == r.most:
 		return fmt.Sprintf("every node supports level %d; until you run `dhcpctl cluster upgrade finalize`, "+
 			"you can go back to the previous release", r.common)
@@ -155,9 +158,11 @@ func (s *Service) compare(ctx context.Context) comparison {
 	}
 	for _, n := range alarms.NodesOf(s.Cluster.Status()) {
 		switch theirs, known := digests[storage.NodeID(n.GetId())]; {
+		case !known && !n.GetAlive():
+			c.add(n.GetName(), "it is not responding, so its state is unknown; start it, or remove it if it is lost")
 		case !known:
-			c.add(n.GetName(), fmt.Sprintf("it has not applied log entry %d within a second; wait until it catches "+
-				"up, or restart it", index))
+			c.add(n.GetName(), fmt.Sprintf("it has not confirmed log entry %d within a second; wait until it catches "+
+				"up, or check that %s can reach it", index, s.SelfName()))
 		case theirs != c.digest:
 			c.diverged = true
 			c.add(n.GetName(), fmt.Sprintf("its state after log entry %d differs from that of %s; dhcpctl node list "+
