@@ -324,8 +324,14 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 	}
 	defer s.keepHolder(c.Addr)()
 	s.leases.Put(next)
-	return Result{Lease: next, Known: own}
+	isRunning := c.Left > 0 && next.Status == lease.Bound
+	isRepeated := own && l.Status == lease.Bound && l.Booked > s.clock && booked <= l.Booked.Add(importJitter)
+	return Result{Lease: next, Known: own, Imported: isRunning && !isRepeated && !s.before(feature.ImportEvents)}
 }
+
+// importJitter is the time by which two imports of the same lease can differ, because its remaining time is
+// rounded, and is computed before the commit.
+const importJitter lease.Seconds = 2
 
 // restOfTaken returns the time from which the address of an imported lease may be given to another client.
 // The grace period is computed from the whole lease time rather than the remaining time, because the client

@@ -398,6 +398,9 @@ type Result struct {
 	// Repeated is set if the command only repeats an earlier grant, release or decline, and so is no event. It
 	// stays on this node.
 	Repeated bool
+	// Imported is set if a TakeLease has stored or extended a running lease, and so is an event. It stays on
+	// this node.
+	Imported bool
 }
 
 // Refusal is the reason why a command was not carried out. It is a committed result, not an error.

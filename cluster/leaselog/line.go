@@ -43,6 +43,8 @@ func kindOf(w history.EventKind) string {
 		return "bound"
 	case history.Renewed:
 		return "renewed"
+	case history.Imported:
+		return "imported"
 	case history.Released:
 		return "released"
 	case history.Declined:

@@ -191,7 +191,8 @@ func eventTime(e *adminv1.LeaseEvent) string {
 // event.
 func eventUntil(e *adminv1.LeaseEvent) string {
 	switch e.GetKind() {
-	case adminv1.LeaseEventKind_LEASE_EVENT_KIND_BOUND, adminv1.LeaseEventKind_LEASE_EVENT_KIND_RENEWED:
+	case adminv1.LeaseEventKind_LEASE_EVENT_KIND_BOUND, adminv1.LeaseEventKind_LEASE_EVENT_KIND_RENEWED,
+		adminv1.LeaseEventKind_LEASE_EVENT_KIND_IMPORTED:
 		if e.GetPermanent() {
 			return "forever"
 		}

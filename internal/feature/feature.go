@@ -215,3 +215,10 @@ const (
 	// LastFiles remembers the last file of each account beyond the history, also if the file changed nothing.
 	LastFiles = 11
 )
+
+// Level 11.
+const (
+	// ImportEvents records an event for an imported lease that is running, and new or extended. It adds the
+	// kind import to the events of a receiver.
+	ImportEvents = 11
+)

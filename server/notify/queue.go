@@ -116,6 +116,8 @@ func Wants(r *config.Receiver, e *history.Entry) bool {
 		return false
 	case e.What == history.Renewed:
 		kind = config.EventRenewal
+	case e.What == history.Imported:
+		kind = config.EventImport
 	case e.What.OfLease():
 		kind = config.EventLease
 	case e.What >= history.ReservationCreated:

@@ -131,6 +131,9 @@ var laterValues = []struct {
 	{feature.SentNames, "client-fqdn in always-send6", func(c *Config) bool {
 		return c.anywhere((*Settings).sendsName6)
 	}},
+	{feature.ImportEvents, "import in the events of a receiver", func(c *Config) bool {
+		return slices.ContainsFunc(c.Receivers, func(r Receiver) bool { return r.Wants(EventImport) })
+	}},
 }
 
 // readsBootField reports whether an expression reads the field file or sname.

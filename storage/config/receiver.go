@@ -45,15 +45,16 @@ type EventKind string
 
 // The kinds of events.
 const (
-	EventLease       EventKind = "lease" // all lease events except renewals
+	EventLease       EventKind = "lease" // all lease events except renewals and imports
 	EventRenewal     EventKind = "renewal"
+	EventImport      EventKind = "import" // of a lease from another server
 	EventReservation EventKind = "reservation"
 	EventNode        EventKind = "node"
 	EventConfig      EventKind = "config"
 	EventAlarm       EventKind = "alarm"
 )
 
-// EventsUsual returns the default kinds of events: all except renewals.
+// EventsUsual returns the default kinds of events: all except renewals and imports.
 func EventsUsual() []EventKind {
 	return []EventKind{EventLease, EventReservation, EventNode, EventConfig, EventAlarm}
 }
@@ -239,9 +240,10 @@ var receiverKeys = []Entry[Receiver]{
 	},
 	{
 		Key: Key{Name: "events", Default: "[lease, reservation, node, config, alarm]", Text: "The kinds of " +
-			"events to send. `lease` covers all lease events except renewals; add `renewal` to include " +
-			"renewals."},
-		field: list(oneOf(EventLease, EventRenewal, EventReservation, EventNode, EventConfig, EventAlarm),
+			"events to send. `lease` covers all lease events except renewals and imported leases; add " +
+			"`renewal` or `import` to include these."},
+		field: list(
+			oneOf(EventLease, EventRenewal, EventImport, EventReservation, EventNode, EventConfig, EventAlarm),
 			func(r *Receiver) *[]EventKind { return &r.Events }),
 	},
 	{

@@ -32,6 +32,8 @@ const (
 	// Expired means that the booking ended and the client did not return. No log entry causes this event, so
 	// it is not in any journal. Readers derive it from the state.
 	Expired EventKind = 8
+	// Imported means that an operator imported a running lease, or a later end of it, from another server.
+	Imported EventKind = 9
 
 	Configured EventKind = 16 // a revision of the configuration took effect
 	Joined     EventKind = 17 // a node became a member
@@ -119,6 +121,10 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 		case storage.Conflict:
 			if !r.Known { // Otherwise it was already out of service.
 				body = appendEvent(body, Declined, l, 0, authorOf(e.Commands[i]))
+			}
+		case storage.TakeLease:
+			if r.Imported {
+				body = appendEvent(body, Imported, l, c.AckedTime, c.Author)
 			}
 		case storage.DeleteLease:
 			body = appendEvent(body, Deleted, l, 0, c.Author)

@@ -95,6 +95,8 @@ func TestAppend_EveryCommand(t *testing.T) {
 			append(event(Renewed, 1800, ""), event(Released, 0, "")...)},
 		{"bind refused", 100, storage.Bind{}, storage.Result{Refusal: storage.InUse}, nil},
 		{"extend", 200, storage.Extend{}, storage.Result{Lease: laptop, AckedTime: 60}, event(Renewed, 60, "")},
+		{"import", 100, storage.TakeLease{AckedTime: 60, Author: "ann"}, storage.Result{Lease: laptop, Imported: true},
+			event(Imported, 60, "ann")},
 		{"offer", 100, storage.Offer{}, storage.Result{Lease: offered, AckedTime: 5}, event(Offered, 5, "")},
 		{"offer of the own address", 100, storage.Offer{}, storage.Result{Lease: laptop}, nil},
 		{"offer repeated", 110, storage.Offer{}, storage.Result{Lease: offered}, nil},

@@ -60,6 +60,7 @@ func laterKeys() []laterKey {
 		{8, "identity: {old-device-gone: on}"},
 		{8, subnet + "lease: 2h}"},
 		{6, "boot-all-subnets: on"},
+		{11, `event-receivers: [{name: ipam, url: "https://127.0.0.1:9/hook", events: [import]}]`},
 		{6, subnet + "without-quorum: {reservations: on, lease: 10m}}"},
 		{6, "reservation-sources: [{name: cmdb, columns: [address=host_ip]}]"},
 		{6, "reservation-sources: [{name: cmdb, start-paused: on}]"},

@@ -134,7 +134,7 @@ func EventOf(e *history.Entry) *adminv1.LeaseEvent {
 func (s *Service) holdingOf(e *history.Entry, at int64, gaps []history.Gap) *adminv1.LeaseHolding {
 	out := &adminv1.LeaseHolding{Event: EventOf(e)}
 	switch e.What {
-	case history.Bound, history.Renewed:
+	case history.Bound, history.Renewed, history.Imported:
 		out.UntilTime = out.Event.GetBookedTime()
 		dates, _ := s.Calendar()
 		if paused := dates.Paused(e.Clock, e.Booked); paused > 0 { // An outage has prolonged the booking.
