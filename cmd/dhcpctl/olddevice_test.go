@@ -175,7 +175,7 @@ func TestReservationUpdate_OneRecordAndOneLineOfTheFile(t *testing.T) {
 	r.says(0, "reservation update @21 --hardware @22", "2001:db8:72::21 stays reserved for the old card")
 	r.says(0, "reservation update @21 --hardware @22", "2001:db8:72::21 for @22 updated")
 	r.says(0, "reservation update db --hardware @23", "(for @23 updated.*){2}")
-	r.says(0, "reservation update @23 --hardware @24 --old-device-gone", "(for @24 updated.*){2}")
+	r.says(5, "reservation update @23 --hardware @24 --old-device-gone", "(for @24 updated.*){2}")
 }
 
 // The declaration is about the former device of a reservation, so the operator may not know of a pool client.

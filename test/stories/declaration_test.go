@@ -118,7 +118,7 @@ func (o *office) followAdvice(ctx context.Context, d desk) error {
 			continue
 		}
 		resp, err := d.reservations.UpdateReservation(ctx, &adminv1.UpdateReservationRequest{
-			Key: r.GetAddress(), OldDeviceGone: true,
+			Key: r.GetBlocked().GetAddress(), OldDeviceGone: true,
 		})
 		if err != nil {
 			return err
