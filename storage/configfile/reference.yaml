@@ -377,8 +377,8 @@ ddns-zones:
 #   unless the port is 6514 for TLS, or 514 for TCP and UDP. (RFC 5424, RFC 5425)
 # format: The body of the webhooks. Use `text` for Slack, Mattermost and Google Chat, `discord` for Discord, and
 #   `teams` for a workflow of Microsoft Teams. These three formats need no key. Default: standard.
-# events: The kinds of events to send. `lease` covers all lease events except renewals; add `renewal` to include
-#   renewals. Default: [lease, reservation, node, config, alarm].
+# events: The kinds of events to send. `lease` covers all lease events except renewals and imported leases; add
+#   `renewal` or `import` to include these. Default: [lease, reservation, node, config, alarm].
 # subnets: Send lease and reservation events only for these prefixes. Default: all.
 event-receivers:
   - {name: ipam, url: "https://ipam.example.org/hooks/dhcp", events: [lease, reservation], subnets: [10.67.0.0/16]}
