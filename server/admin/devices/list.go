@@ -83,6 +83,12 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 			}
 		}
 	}
+	s.markBlocked(owners)
+	return resp, nil
+}
+
+// markBlocked sets the field blocked of devices, which owners has by their reserved addresses.
+func (s *Service) markBlocked(owners map[netip.Addr]*adminv1.ListedDevice) {
 	addresses := slices.SortedFunc(maps.Keys(owners), netip.Addr.Compare)
 	for i, found := range s.BlocksOf(addresses) {
 		owner := owners[addresses[i]]
@@ -90,7 +96,6 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 			owner.Blocked = append(owner.Blocked, s.Blocked(&k))
 		}
 	}
-	return resp, nil
 }
 
 // sortKeys has the functions that append a device's sort key, by the value of order_by. It never changes.
