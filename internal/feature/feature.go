@@ -194,30 +194,14 @@ const (
 	ReplacedConfigs = 11
 	// LaterBOOTP keeps the BOOTP leases that a restore has read after the restored moment.
 	LaterBOOTP = 11
-)
-
-// Level 11.
-const (
 	// CautiousRestore keeps a restore from repeating numbers, and from reviving credentials and labels that may
 	// have been withdrawn after the backup.
 	CautiousRestore = 11
-)
-
-// Level 11.
-const (
 	// Makers stores which token has created a login, and which accounts have created a join token, so that the
 	// login and the join token end with them.
 	Makers = 11
-)
-
-// Level 11.
-const (
 	// LastFiles remembers the last file of each account beyond the history, also if the file changed nothing.
 	LastFiles = 11
-)
-
-// Level 11.
-const (
 	// ImportEvents records an event for an imported lease that is running, and new or extended. It adds the
 	// kind import to the events of a receiver.
 	ImportEvents = 11

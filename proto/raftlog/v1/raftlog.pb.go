@@ -138,6 +138,7 @@ type Command struct {
 	//	*Command_NoteSource
 	//	*Command_PauseSource
 	//	*Command_PutSourceKey
+	//	*Command_NoteFile
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -621,6 +622,15 @@ func (x *Command) GetPutSourceKey() *PutSourceKey {
 	return nil
 }
 
+func (x *Command) GetNoteFile() *NoteFile {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_NoteFile); ok {
+			return x.NoteFile
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -821,6 +831,10 @@ type Command_PutSourceKey struct {
 	PutSourceKey *PutSourceKey `protobuf:"bytes,182,opt,name=put_source_key,json=putSourceKey,proto3,oneof"`
 }
 
+type Command_NoteFile struct {
+	NoteFile *NoteFile `protobuf:"bytes,190,opt,name=note_file,json=noteFile,proto3,oneof"`
+}
+
 func (*Command_Offer) isCommand_Kind() {}
 
 func (*Command_Bind) isCommand_Kind() {}
@@ -918,6 +932,8 @@ func (*Command_NoteSource) isCommand_Kind() {}
 func (*Command_PauseSource) isCommand_Kind() {}
 
 func (*Command_PutSourceKey) isCommand_Kind() {}
+
+func (*Command_NoteFile) isCommand_Kind() {}
 
 type Client struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1694,6 +1710,59 @@ func (x *SetConfig) GetPacked() bool {
 	return false
 }
 
+// NoteFile requires feature level 11.
+type NoteFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Author        []byte                 `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NoteFile) Reset() {
+	*x = NoteFile{}
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NoteFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NoteFile) ProtoMessage() {}
+
+func (x *NoteFile) ProtoReflect() protoreflect.Message {
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NoteFile.ProtoReflect.Descriptor instead.
+func (*NoteFile) Descriptor() ([]byte, []int) {
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *NoteFile) GetAuthor() []byte {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *NoteFile) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type DeleteLease struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Addr   []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
@@ -1710,7 +1779,7 @@ type DeleteLease struct {
 
 func (x *DeleteLease) Reset() {
 	*x = DeleteLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1791,7 @@ func (x *DeleteLease) String() string {
 func (*DeleteLease) ProtoMessage() {}
 
 func (x *DeleteLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1804,7 @@ func (x *DeleteLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLease.ProtoReflect.Descriptor instead.
 func (*DeleteLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{11}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeleteLease) GetAddr() []byte {
@@ -1798,7 +1867,7 @@ type ReleaseLease struct {
 
 func (x *ReleaseLease) Reset() {
 	*x = ReleaseLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1810,7 +1879,7 @@ func (x *ReleaseLease) String() string {
 func (*ReleaseLease) ProtoMessage() {}
 
 func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1823,7 +1892,7 @@ func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLease.ProtoReflect.Descriptor instead.
 func (*ReleaseLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReleaseLease) GetAddr() []byte {
@@ -1862,7 +1931,7 @@ type TakeLease struct {
 
 func (x *TakeLease) Reset() {
 	*x = TakeLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1874,7 +1943,7 @@ func (x *TakeLease) String() string {
 func (*TakeLease) ProtoMessage() {}
 
 func (x *TakeLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1887,7 +1956,7 @@ func (x *TakeLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeLease.ProtoReflect.Descriptor instead.
 func (*TakeLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TakeLease) GetClient() *Client {
@@ -1949,7 +2018,7 @@ type ClearDeclined struct {
 
 func (x *ClearDeclined) Reset() {
 	*x = ClearDeclined{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1961,7 +2030,7 @@ func (x *ClearDeclined) String() string {
 func (*ClearDeclined) ProtoMessage() {}
 
 func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1974,7 +2043,7 @@ func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearDeclined.ProtoReflect.Descriptor instead.
 func (*ClearDeclined) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClearDeclined) GetAddr() []byte {
@@ -2001,7 +2070,7 @@ type AdvanceTime struct {
 
 func (x *AdvanceTime) Reset() {
 	*x = AdvanceTime{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2082,7 @@ func (x *AdvanceTime) String() string {
 func (*AdvanceTime) ProtoMessage() {}
 
 func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2095,7 @@ func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTime.ProtoReflect.Descriptor instead.
 func (*AdvanceTime) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AdvanceTime) GetBy() uint32 {
@@ -2054,7 +2123,7 @@ type EndRecovery struct {
 
 func (x *EndRecovery) Reset() {
 	*x = EndRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2066,7 +2135,7 @@ func (x *EndRecovery) String() string {
 func (*EndRecovery) ProtoMessage() {}
 
 func (x *EndRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2079,7 +2148,7 @@ func (x *EndRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecovery.ProtoReflect.Descriptor instead.
 func (*EndRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *EndRecovery) GetAuthor() []byte {
@@ -2114,7 +2183,7 @@ type BeginRecovery struct {
 
 func (x *BeginRecovery) Reset() {
 	*x = BeginRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2195,7 @@ func (x *BeginRecovery) String() string {
 func (*BeginRecovery) ProtoMessage() {}
 
 func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2208,7 @@ func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRecovery.ProtoReflect.Descriptor instead.
 func (*BeginRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BeginRecovery) GetTerm() uint64 {
@@ -2171,7 +2240,7 @@ type ForgetOldMembers struct {
 
 func (x *ForgetOldMembers) Reset() {
 	*x = ForgetOldMembers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2183,7 +2252,7 @@ func (x *ForgetOldMembers) String() string {
 func (*ForgetOldMembers) ProtoMessage() {}
 
 func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2196,7 +2265,7 @@ func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetOldMembers.ProtoReflect.Descriptor instead.
 func (*ForgetOldMembers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
 }
 
 type ConfirmRestore struct {
@@ -2209,7 +2278,7 @@ type ConfirmRestore struct {
 
 func (x *ConfirmRestore) Reset() {
 	*x = ConfirmRestore{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2221,7 +2290,7 @@ func (x *ConfirmRestore) String() string {
 func (*ConfirmRestore) ProtoMessage() {}
 
 func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2234,7 +2303,7 @@ func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestore.ProtoReflect.Descriptor instead.
 func (*ConfirmRestore) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ConfirmRestore) GetCredentials() bool {
@@ -2260,7 +2329,7 @@ type EndWaits struct {
 
 func (x *EndWaits) Reset() {
 	*x = EndWaits{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2341,7 @@ func (x *EndWaits) String() string {
 func (*EndWaits) ProtoMessage() {}
 
 func (x *EndWaits) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2354,7 @@ func (x *EndWaits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndWaits.ProtoReflect.Descriptor instead.
 func (*EndWaits) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *EndWaits) GetThrough() uint64 {
@@ -2308,7 +2377,7 @@ type SetBuckets struct {
 
 func (x *SetBuckets) Reset() {
 	*x = SetBuckets{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2389,7 @@ func (x *SetBuckets) String() string {
 func (*SetBuckets) ProtoMessage() {}
 
 func (x *SetBuckets) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2402,7 @@ func (x *SetBuckets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBuckets.ProtoReflect.Descriptor instead.
 func (*SetBuckets) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetBuckets) GetEpoch() uint64 {
@@ -2369,7 +2438,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2450,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2463,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Found) GetClusterId() []byte {
@@ -2434,7 +2503,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2446,7 +2515,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2459,7 +2528,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -2479,7 +2548,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +2560,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +2573,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemoveNode) GetId() []byte {
@@ -2531,7 +2600,7 @@ type ReplaceNode struct {
 
 func (x *ReplaceNode) Reset() {
 	*x = ReplaceNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2612,7 @@ func (x *ReplaceNode) String() string {
 func (*ReplaceNode) ProtoMessage() {}
 
 func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2556,7 +2625,7 @@ func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceNode.ProtoReflect.Descriptor instead.
 func (*ReplaceNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReplaceNode) GetOld() []byte {
@@ -2582,7 +2651,7 @@ type Conclude struct {
 
 func (x *Conclude) Reset() {
 	*x = Conclude{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2663,7 @@ func (x *Conclude) String() string {
 func (*Conclude) ProtoMessage() {}
 
 func (x *Conclude) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2676,7 @@ func (x *Conclude) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conclude.ProtoReflect.Descriptor instead.
 func (*Conclude) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Conclude) GetFailed() bool {
@@ -2629,7 +2698,7 @@ type ChangeAuthority struct {
 
 func (x *ChangeAuthority) Reset() {
 	*x = ChangeAuthority{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2710,7 @@ func (x *ChangeAuthority) String() string {
 func (*ChangeAuthority) ProtoMessage() {}
 
 func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2723,7 @@ func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAuthority.ProtoReflect.Descriptor instead.
 func (*ChangeAuthority) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ChangeAuthority) GetStep() uint32 {
@@ -2696,7 +2765,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2708,7 +2777,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2721,7 +2790,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DrainNode) GetId() []byte {
@@ -2756,7 +2825,7 @@ type AddToken struct {
 
 func (x *AddToken) Reset() {
 	*x = AddToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2837,7 @@ func (x *AddToken) String() string {
 func (*AddToken) ProtoMessage() {}
 
 func (x *AddToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2850,7 @@ func (x *AddToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddToken.ProtoReflect.Descriptor instead.
 func (*AddToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AddToken) GetHash() []byte {
@@ -2815,7 +2884,7 @@ type UseToken struct {
 
 func (x *UseToken) Reset() {
 	*x = UseToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2827,7 +2896,7 @@ func (x *UseToken) String() string {
 func (*UseToken) ProtoMessage() {}
 
 func (x *UseToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2840,7 +2909,7 @@ func (x *UseToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseToken.ProtoReflect.Descriptor instead.
 func (*UseToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UseToken) GetHash() []byte {
@@ -2866,7 +2935,7 @@ type SetLevel struct {
 
 func (x *SetLevel) Reset() {
 	*x = SetLevel{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2878,7 +2947,7 @@ func (x *SetLevel) String() string {
 func (*SetLevel) ProtoMessage() {}
 
 func (x *SetLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2891,7 +2960,7 @@ func (x *SetLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLevel.ProtoReflect.Descriptor instead.
 func (*SetLevel) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SetLevel) GetLevel() uint32 {
@@ -2913,7 +2982,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2925,7 +2994,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2938,7 +3007,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Checkpoint) GetIndex() uint64 {
@@ -2977,7 +3046,7 @@ type PutAccount struct {
 
 func (x *PutAccount) Reset() {
 	*x = PutAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3058,7 @@ func (x *PutAccount) String() string {
 func (*PutAccount) ProtoMessage() {}
 
 func (x *PutAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3071,7 @@ func (x *PutAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAccount.ProtoReflect.Descriptor instead.
 func (*PutAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PutAccount) GetExpected() uint64 {
@@ -3064,7 +3133,7 @@ type Prefix struct {
 
 func (x *Prefix) Reset() {
 	*x = Prefix{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3076,7 +3145,7 @@ func (x *Prefix) String() string {
 func (*Prefix) ProtoMessage() {}
 
 func (x *Prefix) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3089,7 +3158,7 @@ func (x *Prefix) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prefix.ProtoReflect.Descriptor instead.
 func (*Prefix) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Prefix) GetAddr() []byte {
@@ -3115,7 +3184,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3127,7 +3196,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +3209,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *DeleteAccount) GetName() []byte {
@@ -3167,7 +3236,7 @@ type AddAPIToken struct {
 
 func (x *AddAPIToken) Reset() {
 	*x = AddAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3179,7 +3248,7 @@ func (x *AddAPIToken) String() string {
 func (*AddAPIToken) ProtoMessage() {}
 
 func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3192,7 +3261,7 @@ func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAPIToken.ProtoReflect.Descriptor instead.
 func (*AddAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AddAPIToken) GetHash() []byte {
@@ -3267,7 +3336,7 @@ type RevokeAPIToken struct {
 
 func (x *RevokeAPIToken) Reset() {
 	*x = RevokeAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3279,7 +3348,7 @@ func (x *RevokeAPIToken) String() string {
 func (*RevokeAPIToken) ProtoMessage() {}
 
 func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3292,7 +3361,7 @@ func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAPIToken.ProtoReflect.Descriptor instead.
 func (*RevokeAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RevokeAPIToken) GetHash() []byte {
@@ -3319,7 +3388,7 @@ type Audited struct {
 
 func (x *Audited) Reset() {
 	*x = Audited{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3331,7 +3400,7 @@ func (x *Audited) String() string {
 func (*Audited) ProtoMessage() {}
 
 func (x *Audited) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3344,7 +3413,7 @@ func (x *Audited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Audited.ProtoReflect.Descriptor instead.
 func (*Audited) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Audited) GetAuthor() []byte {
@@ -3420,7 +3489,7 @@ type LeadZones struct {
 
 func (x *LeadZones) Reset() {
 	*x = LeadZones{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3432,7 +3501,7 @@ func (x *LeadZones) String() string {
 func (*LeadZones) ProtoMessage() {}
 
 func (x *LeadZones) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3445,7 +3514,7 @@ func (x *LeadZones) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadZones.ProtoReflect.Descriptor instead.
 func (*LeadZones) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LeadZones) GetNode() []byte {
@@ -3466,7 +3535,7 @@ type NoteRecords struct {
 
 func (x *NoteRecords) Reset() {
 	*x = NoteRecords{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3478,7 +3547,7 @@ func (x *NoteRecords) String() string {
 func (*NoteRecords) ProtoMessage() {}
 
 func (x *NoteRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3491,7 +3560,7 @@ func (x *NoteRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRecords.ProtoReflect.Descriptor instead.
 func (*NoteRecords) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NoteRecords) GetTerm() uint64 {
@@ -3530,7 +3599,7 @@ type ZoneRecord struct {
 
 func (x *ZoneRecord) Reset() {
 	*x = ZoneRecord{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3542,7 +3611,7 @@ func (x *ZoneRecord) String() string {
 func (*ZoneRecord) ProtoMessage() {}
 
 func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3555,7 +3624,7 @@ func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneRecord.ProtoReflect.Descriptor instead.
 func (*ZoneRecord) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ZoneRecord) GetAddr() []byte {
@@ -3618,7 +3687,7 @@ type ZoneTrouble struct {
 
 func (x *ZoneTrouble) Reset() {
 	*x = ZoneTrouble{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3630,7 +3699,7 @@ func (x *ZoneTrouble) String() string {
 func (*ZoneTrouble) ProtoMessage() {}
 
 func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3643,7 +3712,7 @@ func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneTrouble.ProtoReflect.Descriptor instead.
 func (*ZoneTrouble) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ZoneTrouble) GetZone() []byte {
@@ -3680,7 +3749,7 @@ type PutZoneKey struct {
 
 func (x *PutZoneKey) Reset() {
 	*x = PutZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3692,7 +3761,7 @@ func (x *PutZoneKey) String() string {
 func (*PutZoneKey) ProtoMessage() {}
 
 func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3705,7 +3774,7 @@ func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutZoneKey.ProtoReflect.Descriptor instead.
 func (*PutZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PutZoneKey) GetName() []byte {
@@ -3752,7 +3821,7 @@ type DeleteZoneKey struct {
 
 func (x *DeleteZoneKey) Reset() {
 	*x = DeleteZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +3833,7 @@ func (x *DeleteZoneKey) String() string {
 func (*DeleteZoneKey) ProtoMessage() {}
 
 func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +3846,7 @@ func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteZoneKey.ProtoReflect.Descriptor instead.
 func (*DeleteZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DeleteZoneKey) GetName() []byte {
@@ -3796,7 +3865,7 @@ type RetryNames struct {
 
 func (x *RetryNames) Reset() {
 	*x = RetryNames{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3808,7 +3877,7 @@ func (x *RetryNames) String() string {
 func (*RetryNames) ProtoMessage() {}
 
 func (x *RetryNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3821,7 +3890,7 @@ func (x *RetryNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNames.ProtoReflect.Descriptor instead.
 func (*RetryNames) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RetryNames) GetName() []byte {
@@ -3843,7 +3912,7 @@ type ChangeReservations struct {
 
 func (x *ChangeReservations) Reset() {
 	*x = ChangeReservations{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3855,7 +3924,7 @@ func (x *ChangeReservations) String() string {
 func (*ChangeReservations) ProtoMessage() {}
 
 func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3868,7 +3937,7 @@ func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeReservations.ProtoReflect.Descriptor instead.
 func (*ChangeReservations) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ChangeReservations) GetChanges() []*ReservationChange {
@@ -3897,7 +3966,7 @@ type ReservationChange struct {
 
 func (x *ReservationChange) Reset() {
 	*x = ReservationChange{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +3978,7 @@ func (x *ReservationChange) String() string {
 func (*ReservationChange) ProtoMessage() {}
 
 func (x *ReservationChange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +3991,7 @@ func (x *ReservationChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationChange.ProtoReflect.Descriptor instead.
 func (*ReservationChange) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReservationChange) GetRecord() []byte {
@@ -3971,7 +4040,7 @@ type NoteSource struct {
 
 func (x *NoteSource) Reset() {
 	*x = NoteSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3983,7 +4052,7 @@ func (x *NoteSource) String() string {
 func (*NoteSource) ProtoMessage() {}
 
 func (x *NoteSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3996,7 +4065,7 @@ func (x *NoteSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteSource.ProtoReflect.Descriptor instead.
 func (*NoteSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *NoteSource) GetName() []byte {
@@ -4072,7 +4141,7 @@ type PauseSource struct {
 
 func (x *PauseSource) Reset() {
 	*x = PauseSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4084,7 +4153,7 @@ func (x *PauseSource) String() string {
 func (*PauseSource) ProtoMessage() {}
 
 func (x *PauseSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4097,7 +4166,7 @@ func (x *PauseSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSource.ProtoReflect.Descriptor instead.
 func (*PauseSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PauseSource) GetName() []byte {
@@ -4126,7 +4195,7 @@ type PutSourceKey struct {
 
 func (x *PutSourceKey) Reset() {
 	*x = PutSourceKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4138,7 +4207,7 @@ func (x *PutSourceKey) String() string {
 func (*PutSourceKey) ProtoMessage() {}
 
 func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4151,7 +4220,7 @@ func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSourceKey.ProtoReflect.Descriptor instead.
 func (*PutSourceKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PutSourceKey) GetName() []byte {
@@ -4192,7 +4261,7 @@ type NoteReceivers struct {
 
 func (x *NoteReceivers) Reset() {
 	*x = NoteReceivers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4204,7 +4273,7 @@ func (x *NoteReceivers) String() string {
 func (*NoteReceivers) ProtoMessage() {}
 
 func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4217,7 +4286,7 @@ func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteReceivers.ProtoReflect.Descriptor instead.
 func (*NoteReceivers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *NoteReceivers) GetReceivers() []*Receiver {
@@ -4245,7 +4314,7 @@ type Receiver struct {
 
 func (x *Receiver) Reset() {
 	*x = Receiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4257,7 +4326,7 @@ func (x *Receiver) String() string {
 func (*Receiver) ProtoMessage() {}
 
 func (x *Receiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4270,7 +4339,7 @@ func (x *Receiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receiver.ProtoReflect.Descriptor instead.
 func (*Receiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Receiver) GetName() []byte {
@@ -4353,7 +4422,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4365,7 +4434,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4378,7 +4447,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Alarm) GetSubject() []byte {
@@ -4407,7 +4476,7 @@ type PutReceiverKey struct {
 
 func (x *PutReceiverKey) Reset() {
 	*x = PutReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4419,7 +4488,7 @@ func (x *PutReceiverKey) String() string {
 func (*PutReceiverKey) ProtoMessage() {}
 
 func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4432,7 +4501,7 @@ func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceiverKey.ProtoReflect.Descriptor instead.
 func (*PutReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PutReceiverKey) GetReceiver() []byte {
@@ -4472,7 +4541,7 @@ type DeleteReceiverKey struct {
 
 func (x *DeleteReceiverKey) Reset() {
 	*x = DeleteReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4484,7 +4553,7 @@ func (x *DeleteReceiverKey) String() string {
 func (*DeleteReceiverKey) ProtoMessage() {}
 
 func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4497,7 +4566,7 @@ func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReceiverKey.ProtoReflect.Descriptor instead.
 func (*DeleteReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *DeleteReceiverKey) GetReceiver() []byte {
@@ -4516,7 +4585,7 @@ type ResumeReceiver struct {
 
 func (x *ResumeReceiver) Reset() {
 	*x = ResumeReceiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4528,7 +4597,7 @@ func (x *ResumeReceiver) String() string {
 func (*ResumeReceiver) ProtoMessage() {}
 
 func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4541,7 +4610,7 @@ func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReceiver.ProtoReflect.Descriptor instead.
 func (*ResumeReceiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ResumeReceiver) GetReceiver() []byte {
@@ -4562,7 +4631,7 @@ type Joint struct {
 
 func (x *Joint) Reset() {
 	*x = Joint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4643,7 @@ func (x *Joint) String() string {
 func (*Joint) ProtoMessage() {}
 
 func (x *Joint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4656,7 @@ func (x *Joint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Joint.ProtoReflect.Descriptor instead.
 func (*Joint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Joint) GetCommands() []*Command {
@@ -4619,7 +4688,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4631,7 +4700,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4644,7 +4713,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Node) GetId() []byte {
@@ -4764,7 +4833,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4776,7 +4845,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4789,7 +4858,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Result) GetRefusal() uint32 {
@@ -4865,7 +4934,7 @@ type ReservationResult struct {
 
 func (x *ReservationResult) Reset() {
 	*x = ReservationResult{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4877,7 +4946,7 @@ func (x *ReservationResult) String() string {
 func (*ReservationResult) ProtoMessage() {}
 
 func (x *ReservationResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4890,7 +4959,7 @@ func (x *ReservationResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationResult.ProtoReflect.Descriptor instead.
 func (*ReservationResult) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReservationResult) GetNumber() uint64 {
@@ -4944,7 +5013,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4956,7 +5025,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4969,7 +5038,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{61}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Lease) GetAddr() []byte {
@@ -5182,7 +5251,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x18raftlog/v1/raftlog.proto\x12\x11port67.raftlog.v1\"O\n" +
 	"\x05Entry\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
-	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xcd\x19\n" +
+	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\x8a\x1a\n" +
 	"\aCommand\x120\n" +
 	"\x05offer\x18\x01 \x01(\v2\x18.port67.raftlog.v1.OfferH\x00R\x05offer\x12-\n" +
 	"\x04bind\x18\x02 \x01(\v2\x17.port67.raftlog.v1.BindH\x00R\x04bind\x123\n" +
@@ -5245,7 +5314,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\vnote_source\x18\xb4\x01 \x01(\v2\x1d.port67.raftlog.v1.NoteSourceH\x00R\n" +
 	"noteSource\x12D\n" +
 	"\fpause_source\x18\xb5\x01 \x01(\v2\x1e.port67.raftlog.v1.PauseSourceH\x00R\vpauseSource\x12H\n" +
-	"\x0eput_source_key\x18\xb6\x01 \x01(\v2\x1f.port67.raftlog.v1.PutSourceKeyH\x00R\fputSourceKeyB\x06\n" +
+	"\x0eput_source_key\x18\xb6\x01 \x01(\v2\x1f.port67.raftlog.v1.PutSourceKeyH\x00R\fputSourceKey\x12;\n" +
+	"\tnote_file\x18\xbe\x01 \x01(\v2\x1b.port67.raftlog.v1.NoteFileH\x00R\bnoteFileB\x06\n" +
 	"\x04kind\"\xd1\x02\n" +
 	"\x06Client\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
@@ -5321,7 +5391,10 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\acomment\x18\x05 \x01(\fR\acomment\x12\x12\n" +
 	"\x04wall\x18\x06 \x01(\x03R\x04wall\x12\x16\n" +
 	"\x06packed\x18\a \x01(\bR\x06packedB\t\n" +
-	"\a_config\"\xc4\x01\n" +
+	"\a_config\">\n" +
+	"\bNoteFile\x12\x16\n" +
+	"\x06author\x18\x01 \x01(\fR\x06author\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"\xc4\x01\n" +
 	"\vDeleteLease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x16\n" +
@@ -5611,7 +5684,7 @@ func file_raftlog_v1_raftlog_proto_rawDescGZIP() []byte {
 	return file_raftlog_v1_raftlog_proto_rawDescData
 }
 
-var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Entry)(nil),              // 0: port67.raftlog.v1.Entry
 	(*Command)(nil),            // 1: port67.raftlog.v1.Command
@@ -5624,57 +5697,58 @@ var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Conflict)(nil),           // 8: port67.raftlog.v1.Conflict
 	(*Tick)(nil),               // 9: port67.raftlog.v1.Tick
 	(*SetConfig)(nil),          // 10: port67.raftlog.v1.SetConfig
-	(*DeleteLease)(nil),        // 11: port67.raftlog.v1.DeleteLease
-	(*ReleaseLease)(nil),       // 12: port67.raftlog.v1.ReleaseLease
-	(*TakeLease)(nil),          // 13: port67.raftlog.v1.TakeLease
-	(*ClearDeclined)(nil),      // 14: port67.raftlog.v1.ClearDeclined
-	(*AdvanceTime)(nil),        // 15: port67.raftlog.v1.AdvanceTime
-	(*EndRecovery)(nil),        // 16: port67.raftlog.v1.EndRecovery
-	(*BeginRecovery)(nil),      // 17: port67.raftlog.v1.BeginRecovery
-	(*ForgetOldMembers)(nil),   // 18: port67.raftlog.v1.ForgetOldMembers
-	(*ConfirmRestore)(nil),     // 19: port67.raftlog.v1.ConfirmRestore
-	(*EndWaits)(nil),           // 20: port67.raftlog.v1.EndWaits
-	(*SetBuckets)(nil),         // 21: port67.raftlog.v1.SetBuckets
-	(*Found)(nil),              // 22: port67.raftlog.v1.Found
-	(*PutNode)(nil),            // 23: port67.raftlog.v1.PutNode
-	(*RemoveNode)(nil),         // 24: port67.raftlog.v1.RemoveNode
-	(*ReplaceNode)(nil),        // 25: port67.raftlog.v1.ReplaceNode
-	(*Conclude)(nil),           // 26: port67.raftlog.v1.Conclude
-	(*ChangeAuthority)(nil),    // 27: port67.raftlog.v1.ChangeAuthority
-	(*DrainNode)(nil),          // 28: port67.raftlog.v1.DrainNode
-	(*AddToken)(nil),           // 29: port67.raftlog.v1.AddToken
-	(*UseToken)(nil),           // 30: port67.raftlog.v1.UseToken
-	(*SetLevel)(nil),           // 31: port67.raftlog.v1.SetLevel
-	(*Checkpoint)(nil),         // 32: port67.raftlog.v1.Checkpoint
-	(*PutAccount)(nil),         // 33: port67.raftlog.v1.PutAccount
-	(*Prefix)(nil),             // 34: port67.raftlog.v1.Prefix
-	(*DeleteAccount)(nil),      // 35: port67.raftlog.v1.DeleteAccount
-	(*AddAPIToken)(nil),        // 36: port67.raftlog.v1.AddAPIToken
-	(*RevokeAPIToken)(nil),     // 37: port67.raftlog.v1.RevokeAPIToken
-	(*Audited)(nil),            // 38: port67.raftlog.v1.Audited
-	(*LeadZones)(nil),          // 39: port67.raftlog.v1.LeadZones
-	(*NoteRecords)(nil),        // 40: port67.raftlog.v1.NoteRecords
-	(*ZoneRecord)(nil),         // 41: port67.raftlog.v1.ZoneRecord
-	(*ZoneTrouble)(nil),        // 42: port67.raftlog.v1.ZoneTrouble
-	(*PutZoneKey)(nil),         // 43: port67.raftlog.v1.PutZoneKey
-	(*DeleteZoneKey)(nil),      // 44: port67.raftlog.v1.DeleteZoneKey
-	(*RetryNames)(nil),         // 45: port67.raftlog.v1.RetryNames
-	(*ChangeReservations)(nil), // 46: port67.raftlog.v1.ChangeReservations
-	(*ReservationChange)(nil),  // 47: port67.raftlog.v1.ReservationChange
-	(*NoteSource)(nil),         // 48: port67.raftlog.v1.NoteSource
-	(*PauseSource)(nil),        // 49: port67.raftlog.v1.PauseSource
-	(*PutSourceKey)(nil),       // 50: port67.raftlog.v1.PutSourceKey
-	(*NoteReceivers)(nil),      // 51: port67.raftlog.v1.NoteReceivers
-	(*Receiver)(nil),           // 52: port67.raftlog.v1.Receiver
-	(*Alarm)(nil),              // 53: port67.raftlog.v1.Alarm
-	(*PutReceiverKey)(nil),     // 54: port67.raftlog.v1.PutReceiverKey
-	(*DeleteReceiverKey)(nil),  // 55: port67.raftlog.v1.DeleteReceiverKey
-	(*ResumeReceiver)(nil),     // 56: port67.raftlog.v1.ResumeReceiver
-	(*Joint)(nil),              // 57: port67.raftlog.v1.Joint
-	(*Node)(nil),               // 58: port67.raftlog.v1.Node
-	(*Result)(nil),             // 59: port67.raftlog.v1.Result
-	(*ReservationResult)(nil),  // 60: port67.raftlog.v1.ReservationResult
-	(*Lease)(nil),              // 61: port67.raftlog.v1.Lease
+	(*NoteFile)(nil),           // 11: port67.raftlog.v1.NoteFile
+	(*DeleteLease)(nil),        // 12: port67.raftlog.v1.DeleteLease
+	(*ReleaseLease)(nil),       // 13: port67.raftlog.v1.ReleaseLease
+	(*TakeLease)(nil),          // 14: port67.raftlog.v1.TakeLease
+	(*ClearDeclined)(nil),      // 15: port67.raftlog.v1.ClearDeclined
+	(*AdvanceTime)(nil),        // 16: port67.raftlog.v1.AdvanceTime
+	(*EndRecovery)(nil),        // 17: port67.raftlog.v1.EndRecovery
+	(*BeginRecovery)(nil),      // 18: port67.raftlog.v1.BeginRecovery
+	(*ForgetOldMembers)(nil),   // 19: port67.raftlog.v1.ForgetOldMembers
+	(*ConfirmRestore)(nil),     // 20: port67.raftlog.v1.ConfirmRestore
+	(*EndWaits)(nil),           // 21: port67.raftlog.v1.EndWaits
+	(*SetBuckets)(nil),         // 22: port67.raftlog.v1.SetBuckets
+	(*Found)(nil),              // 23: port67.raftlog.v1.Found
+	(*PutNode)(nil),            // 24: port67.raftlog.v1.PutNode
+	(*RemoveNode)(nil),         // 25: port67.raftlog.v1.RemoveNode
+	(*ReplaceNode)(nil),        // 26: port67.raftlog.v1.ReplaceNode
+	(*Conclude)(nil),           // 27: port67.raftlog.v1.Conclude
+	(*ChangeAuthority)(nil),    // 28: port67.raftlog.v1.ChangeAuthority
+	(*DrainNode)(nil),          // 29: port67.raftlog.v1.DrainNode
+	(*AddToken)(nil),           // 30: port67.raftlog.v1.AddToken
+	(*UseToken)(nil),           // 31: port67.raftlog.v1.UseToken
+	(*SetLevel)(nil),           // 32: port67.raftlog.v1.SetLevel
+	(*Checkpoint)(nil),         // 33: port67.raftlog.v1.Checkpoint
+	(*PutAccount)(nil),         // 34: port67.raftlog.v1.PutAccount
+	(*Prefix)(nil),             // 35: port67.raftlog.v1.Prefix
+	(*DeleteAccount)(nil),      // 36: port67.raftlog.v1.DeleteAccount
+	(*AddAPIToken)(nil),        // 37: port67.raftlog.v1.AddAPIToken
+	(*RevokeAPIToken)(nil),     // 38: port67.raftlog.v1.RevokeAPIToken
+	(*Audited)(nil),            // 39: port67.raftlog.v1.Audited
+	(*LeadZones)(nil),          // 40: port67.raftlog.v1.LeadZones
+	(*NoteRecords)(nil),        // 41: port67.raftlog.v1.NoteRecords
+	(*ZoneRecord)(nil),         // 42: port67.raftlog.v1.ZoneRecord
+	(*ZoneTrouble)(nil),        // 43: port67.raftlog.v1.ZoneTrouble
+	(*PutZoneKey)(nil),         // 44: port67.raftlog.v1.PutZoneKey
+	(*DeleteZoneKey)(nil),      // 45: port67.raftlog.v1.DeleteZoneKey
+	(*RetryNames)(nil),         // 46: port67.raftlog.v1.RetryNames
+	(*ChangeReservations)(nil), // 47: port67.raftlog.v1.ChangeReservations
+	(*ReservationChange)(nil),  // 48: port67.raftlog.v1.ReservationChange
+	(*NoteSource)(nil),         // 49: port67.raftlog.v1.NoteSource
+	(*PauseSource)(nil),        // 50: port67.raftlog.v1.PauseSource
+	(*PutSourceKey)(nil),       // 51: port67.raftlog.v1.PutSourceKey
+	(*NoteReceivers)(nil),      // 52: port67.raftlog.v1.NoteReceivers
+	(*Receiver)(nil),           // 53: port67.raftlog.v1.Receiver
+	(*Alarm)(nil),              // 54: port67.raftlog.v1.Alarm
+	(*PutReceiverKey)(nil),     // 55: port67.raftlog.v1.PutReceiverKey
+	(*DeleteReceiverKey)(nil),  // 56: port67.raftlog.v1.DeleteReceiverKey
+	(*ResumeReceiver)(nil),     // 57: port67.raftlog.v1.ResumeReceiver
+	(*Joint)(nil),              // 58: port67.raftlog.v1.Joint
+	(*Node)(nil),               // 59: port67.raftlog.v1.Node
+	(*Result)(nil),             // 60: port67.raftlog.v1.Result
+	(*ReservationResult)(nil),  // 61: port67.raftlog.v1.ReservationResult
+	(*Lease)(nil),              // 62: port67.raftlog.v1.Lease
 }
 var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	1,  // 0: port67.raftlog.v1.Entry.commands:type_name -> port67.raftlog.v1.Command
@@ -5685,71 +5759,72 @@ var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	7,  // 5: port67.raftlog.v1.Command.decline:type_name -> port67.raftlog.v1.Decline
 	9,  // 6: port67.raftlog.v1.Command.tick:type_name -> port67.raftlog.v1.Tick
 	10, // 7: port67.raftlog.v1.Command.set_config:type_name -> port67.raftlog.v1.SetConfig
-	11, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
-	12, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
-	14, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
-	15, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
-	21, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
-	22, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
-	23, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
-	24, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
-	28, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
-	29, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
-	30, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
-	31, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
-	32, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
-	25, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
-	13, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
+	12, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
+	13, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
+	15, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
+	16, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
+	22, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
+	23, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
+	24, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
+	25, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
+	29, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
+	30, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
+	31, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
+	32, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
+	33, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
+	26, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
+	14, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
 	8,  // 23: port67.raftlog.v1.Command.conflict:type_name -> port67.raftlog.v1.Conflict
-	16, // 24: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
-	33, // 25: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
-	35, // 26: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
-	36, // 27: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
-	37, // 28: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
-	38, // 29: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
-	57, // 30: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
-	39, // 31: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
-	40, // 32: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
-	43, // 33: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
-	44, // 34: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
-	45, // 35: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
-	46, // 36: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
-	51, // 37: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
-	54, // 38: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
-	55, // 39: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
-	56, // 40: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
-	26, // 41: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
-	27, // 42: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
-	17, // 43: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
-	18, // 44: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
-	20, // 45: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
-	19, // 46: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
-	48, // 47: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
-	49, // 48: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
-	50, // 49: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
-	2,  // 50: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
-	2,  // 51: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
-	2,  // 52: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
-	58, // 53: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
-	58, // 54: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
-	58, // 55: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
-	58, // 56: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
-	34, // 57: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
-	1,  // 58: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
-	41, // 59: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
-	42, // 60: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
-	47, // 61: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
-	52, // 62: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
-	53, // 63: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
-	1,  // 64: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
-	61, // 65: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
-	59, // 66: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
-	60, // 67: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
-	68, // [68:68] is the sub-list for method output_type
-	68, // [68:68] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	17, // 24: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
+	34, // 25: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
+	36, // 26: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
+	37, // 27: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
+	38, // 28: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
+	39, // 29: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
+	58, // 30: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
+	40, // 31: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
+	41, // 32: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
+	44, // 33: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
+	45, // 34: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
+	46, // 35: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
+	47, // 36: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
+	52, // 37: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
+	55, // 38: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
+	56, // 39: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
+	57, // 40: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
+	27, // 41: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
+	28, // 42: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
+	18, // 43: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
+	19, // 44: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
+	21, // 45: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
+	20, // 46: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
+	49, // 47: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
+	50, // 48: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
+	51, // 49: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
+	11, // 50: port67.raftlog.v1.Command.note_file:type_name -> port67.raftlog.v1.NoteFile
+	2,  // 51: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
+	2,  // 52: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
+	2,  // 53: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
+	59, // 54: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
+	59, // 55: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
+	59, // 56: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
+	59, // 57: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
+	35, // 58: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
+	1,  // 59: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
+	42, // 60: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
+	43, // 61: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
+	48, // 62: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
+	53, // 63: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
+	54, // 64: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
+	1,  // 65: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
+	62, // 66: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
+	60, // 67: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
+	61, // 68: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
+	69, // [69:69] is the sub-list for method output_type
+	69, // [69:69] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_raftlog_v1_raftlog_proto_init() }
@@ -5807,6 +5882,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 		(*Command_NoteSource)(nil),
 		(*Command_PauseSource)(nil),
 		(*Command_PutSourceKey)(nil),
+		(*Command_NoteFile)(nil),
 	}
 	file_raftlog_v1_raftlog_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
@@ -5815,7 +5891,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftlog_v1_raftlog_proto_rawDesc), len(file_raftlog_v1_raftlog_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   62,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
