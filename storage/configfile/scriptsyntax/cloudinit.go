@@ -3,8 +3,8 @@ package scriptsyntax
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -42,17 +42,25 @@ func HasUnknownWord(value string) bool {
 		slices.ContainsFunc(listedWord.FindAllString(value, -1), isUnknown)
 }
 
+// knownTime matches a date with an optional time and offset. Its groups are the year, the month and the day.
+var knownTime = regexp.MustCompile(`^(\d{4})-(0[1-9]|1[0-2])-(\d\d)` +
+	`(?:[T ](?:[01]\d|2[0-3])(?::[0-5]\d){2}(?:\.\d+)?(?: ?(?:Z|[-+](?:[01]\d|2[0-3]):[0-5]\d))?)?$`)
+
+// isTime reports whether word matches knownTime, and its day exists.
 func isTime(word string) bool {
-	const day = 24 * 60 * 60
-	layouts := []string{
-		time.DateOnly, time.DateTime, time.RFC3339, "2006-01-02T15:04:05",
-		time.DateTime + "Z07:00", time.DateTime + " Z07:00",
+	parts := knownTime.FindStringSubmatch(word)
+	if parts == nil {
+		return false
 	}
-	return slices.ContainsFunc(layouts, func(layout string) bool {
-		t, err := time.Parse(layout, word)
-		_, offset := t.Zone()
-		return err == nil && t.Year() > 0 && max(offset, -offset) < day
-	})
+	year, _ := strconv.Atoi(parts[1])
+	month, _ := strconv.Atoi(parts[2])
+	day, _ := strconv.Atoi(parts[3])
+	days := [...]int{31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}[month-1]
+	isLeapYear := year%4 == 0 && (year%100 != 0 || year%400 == 0)
+	if month == 2 && isLeapYear {
+		days++
+	}
+	return year > 0 && day > 0 && day <= days
 }
 
 // countUnknown returns the number of nodes in n that have no known form. Documents count too, because
