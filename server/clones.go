@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"port67/internal/feature"
 	"port67/internal/fifomap"
 	"port67/internal/ratelog"
 	"port67/server/dhcp/exchange"
@@ -114,16 +115,16 @@ func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion
 ) {
 	now, _ := s.time.Upper()
 	var l lease.Lease
-	var bound []lease.Lease
+	var had []lease.Lease
 	s.reader.Read(func(v storage.View) {
 		now = max(now, v.Clock())
-		bound = boundOn(v, client, link, now)
+		had = runningOn(v, client, link, now)
 	})
-	if len(bound) > 0 {
-		l = bound[0]
+	if i := slices.IndexFunc(had, func(l lease.Lease) bool { return l.Status == lease.Bound }); i >= 0 {
+		l = had[i]
 	}
-	// Clones that have a lease each, for example through a reservation, share no address.
-	apart := slices.ContainsFunc(bound, func(o lease.Lease) bool { return o.CHAddr != l.CHAddr })
+	// Clones that have a lease each, after a ping or through a reservation, share no address.
+	apart := slices.ContainsFunc(had, func(o lease.Lease) bool { return o.CHAddr != had[0].CHAddr })
 	_, proved := l.Rival(now)
 	if proved || apart || x.Span > max(unleasedSpan, time.Duration(l.AckedTime)*time.Second) {
 		return
@@ -144,10 +145,11 @@ func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion
 	s.reportClone(&seen, in, append(where, slog.String("link", link))...)
 }
 
-// boundOn returns the bound leases of client on link.
-func boundOn(v storage.View, client lease.Key, link string, now lease.Instant) []lease.Lease {
+// runningOn returns the bound leases of client on link, and the released leases that its cards will get back.
+func runningOn(v storage.View, client lease.Key, link string, now lease.Instant) []lease.Lease {
 	return slices.DeleteFunc(v.Held(client), func(l lease.Lease) bool {
-		if l.StatusAt(now) != lease.Bound || v.Config() == nil {
+		comesBack := l.Status == lease.Released && v.Level() >= feature.Cards
+		if l.StatusAt(now) != lease.Bound && !comesBack || v.Config() == nil {
 			return true
 		}
 		sub, ok := v.Config().SubnetOf(l.Addr)

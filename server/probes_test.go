@@ -160,3 +160,24 @@ func TestProbe_AfterBriefPings(t *testing.T) {
 		t.Errorf("the client gets %s, want 10.67.0.130", got)
 	}
 }
+
+// Clones that have an address each are not reported, also if all of them release their leases and boot again.
+func TestPing_SeparatedClonesRaiseNoAlarm(t *testing.T) {
+	s := newScene(t, "clones", []byte(largePool))
+	for round := range 2 {
+		for card := 1; card <= 3; card++ {
+			s.squatters[s.boot(card, "cid=ff67")] = fmt.Sprintf("0267000%05x", card)
+			s.pass(2 * time.Second)
+		}
+		seen := s.server.SeenShared()
+		s.Read(func(v storage.View) { seen = v.SharedAddresses(v.Clock(), seen...) })
+		if len(seen) > 0 {
+			t.Errorf("round %d: got the shared addresses %v, want none", round, seen)
+		}
+		for a, card := range s.squatters {
+			s.hear([]string{"RELEASE", "xid=9", "cid=ff67", "mac=" + card, "ciaddr=" + a.String()})
+			s.pass(2 * time.Second)
+		}
+		clear(s.squatters)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -93,11 +94,11 @@ func (v View) hasMoved(m, other *Sharer, shared *lease.Lease, link *config.Link)
 	byHardware := link.Identity.Match == config.MatchBoth || link.Identity.Match == config.MatchHardware
 	clone := linkClient{s: v.s, key: m.Client, hardware: hardware, chaddr: m.CHAddr}
 	home, _ := v.s.config.SubnetOf(shared.Addr)
-	byHardware = byHardware || clone.isOtherCard(home, shared)
+	byHardware = byHardware || clone.isOtherCard(home, shared) || !v.s.before(feature.Cards)
 	for i := range candidates {
 		l := &candidates[i]
 		sub, ok := v.s.config.SubnetOf(l.Addr)
-		// If a clone keeps its identifier, the other clone follows it to the new address.
+		// Below feature.Cards, the other clone follows a clone that keeps its identifier to the new address.
 		apart := (l.Client != other.Client || byHardware) && l.SharedUntil == 0
 		if ok && sub.Link == link && l.Addr != shared.Addr && l.Status == lease.Bound && !l.Firmware && apart &&
 			l.Start >= m.Last {

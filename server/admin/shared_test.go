@@ -156,6 +156,26 @@ func TestShared_V4_085_NamesBothMachines(t *testing.T) {
 	}
 }
 
+// A clone that gets an address of its own under the same identifier ends the report, and is a device of its
+// own.
+func TestShared_SeparatedClones(t *testing.T) {
+	s, vm := newSharedSite(t), lease.ClientIDKey([]byte("vm"))
+	s.asks(machine(1, vm), "10.67.1.5", storage.Selecting)
+	s.asks(machine(2, vm), "10.67.1.5", storage.Selecting)
+	s.asks(machine(1, vm), "10.67.1.5", storage.Renewing)
+	s.asks(machine(2, vm), "10.67.1.6", storage.Selecting)
+	s.wantNone("after one machine has moved")
+	api := adminv1.NewDeviceServiceClient(admintest.Connect(t, s.Cluster))
+	card := lease.FormatHardware([]byte(machine(2, vm).CHAddr))
+	resp, err := api.FindDevices(t.Context(), &adminv1.FindDevicesRequest{Search: card})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := resp.GetDevices()[0].GetLeases(); len(got) != 1 || got[0].GetAddress() != "10.67.1.6" {
+		t.Errorf("device %s: got the leases %v, want only 10.67.1.6", card, got)
+	}
+}
+
 // An address that a clone got while it booted does not hide the address that it shares afterwards.
 func TestShared_EarlierAddress(t *testing.T) {
 	s, vm := newSharedSite(t), lease.ClientIDKey([]byte("vm"))

@@ -277,6 +277,7 @@ func (w *deviceQuery) identifiers() []deviceIdentifier {
 type device struct {
 	out         *adminv1.Device
 	identifiers []deviceIdentifier
+	matched     []lease.Lease // the leases that the search text has matched
 	has         []lease.Lease
 	records     []reservation.Record
 	last        []*api.LastMessage // at most one per IP version
@@ -318,7 +319,11 @@ func (g *deviceIndex) add(traits []deviceIdentifier) {
 // addMatches adds the devices that a search has found.
 func (g *deviceIndex) addMatches(found matches) {
 	for i := range found.leases {
-		g.add(leaseIdentifiers(&found.leases[i]))
+		ids := leaseIdentifiers(&found.leases[i])
+		g.add(ids)
+		if d := g.find(ids); d != nil && len(d.matched) < deviceLeasesMax {
+			d.matched = append(d.matched, found.leases[i])
+		}
 	}
 	for _, r := range found.reservations {
 		if r.holder == nil {
@@ -361,7 +366,7 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 	}
 	holder := map[netip.Addr]*device{}
 	for l := range s.Sift(ctx, &g.signatures, netip.Prefix{}, netip.Addr{}) {
-		if d := g.find(leaseIdentifiers(&l)); d != nil {
+		if d := g.find(leaseIdentifiers(&l)); d != nil && !d.hasCloneAt(&l, now.Compiled) {
 			g.add(leaseIdentifiers(&l))
 			d.has = append(d.has, l)
 			holder[l.Addr] = d

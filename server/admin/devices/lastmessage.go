@@ -10,6 +10,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation/pinned"
 )
 
 // messageIdentifiers returns the device identifiers in a message.
@@ -107,6 +108,18 @@ func (s *Service) gatherMessages(ctx context.Context, g *deviceIndex, conf *conf
 func (d *device) isCloneOf(m *api.LastMessage) bool {
 	return !m.IsIPv6() && m.Hardware != "" && d.identifier(byHardware) != "" &&
 		!slices.Contains(d.identifiers, deviceIdentifier{byHardware, m.Hardware})
+}
+
+// hasCloneAt reports whether l is the IPv4 lease of another machine with the device's client identifier. The
+// device then has a lease of its own on the same link.
+func (d *device) hasCloneAt(l *lease.Lease, conf *config.Compiled) bool {
+	if conf == nil || !l.Addr.Is4() || slices.Contains(d.identifiers, deviceIdentifier{byHardware, l.CHAddr}) {
+		return false
+	}
+	sub, ok := conf.SubnetOf(l.Addr)
+	return ok && slices.ContainsFunc(d.matched, func(own lease.Lease) bool {
+		return own.Client == l.Client && pinned.CardsDiffer(own.CHAddr, l.CHAddr) && sub.Link.Contains(own.Addr)
+	})
 }
 
 // addShared adds the addresses in list that the device shares with another machine.
