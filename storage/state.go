@@ -46,6 +46,7 @@
 //	waittext.go             the waits of a recovery, described for operators
 //	restoreevidence.go      what a restore has read besides the restored state
 //	caution.go              the numbers, credentials and labels of a restored cluster
+//	lastfiles.go            the last file of each account
 //	recoveryend.go          the end of a recovery, and of its precautions
 //	predecessor.go          what a cluster keeps of the nodes that it has continued without
 //	dates.go                what follows wall time: the calendar, join tokens, serial numbers
