@@ -127,7 +127,7 @@ var kinds = []fault{
 			return storage.DeleteLease{Addr: l.Addr, Bits: l.Bits}
 		})
 	}},
-	{"quarantines ended", func(c *cluster) { c.operate(c.endQuarantine) }},
+	{"quarantines ended", func(c *cluster) { c.operate(c.quarantineOrEnd) }},
 	{"lease taken in", func(c *cluster) { c.operate(c.foreignLease) }},
 	{"power cut", func(c *cluster) { c.blackout() }},
 	{"restored from a backup", func(c *cluster) { c.loseAll() }},

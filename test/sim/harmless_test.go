@@ -75,7 +75,7 @@ var harmless = []struct{ why, names string }{
 	{
 		"an import never sets these fields, and a node sets Varies only for a REQUEST",
 		`TakeLease.Client.Classes TakeLease.Client.Firmware TakeLease.Client.Succeeds TakeLease.Client.Unnamed
-		TakeLease.Client.Varies TakeLease.Client.XID Offer.Client.Varies`,
+		TakeLease.Client.Varies TakeLease.Client.XID TakeLease.Client.Clone Offer.Client.Varies`,
 	},
 	{
 		"they only make clients renew earlier or later within the lease time, which they do here at any time",

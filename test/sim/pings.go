@@ -78,7 +78,21 @@ func (d *device) findsClone(a netip.Addr) bool {
 	if !d.cloned || d.bootp || d.uses(a) || d.xid[3]%2 == 0 {
 		return false
 	}
-	return slices.ContainsFunc(d.c.devices, func(other *device) bool { return other.isLike(d) && other.uses(a) })
+	return slices.ContainsFunc(d.c.devices, func(o *device) bool { return o.isLike(d) && o.uses(a) })
+}
+
+// quarantineOrEnd returns a command that ends quarantines. Sometimes the operator takes a bound address out of
+// service instead, whichever cards have had it.
+func (c *cluster) quarantineOrEnd(v storage.View) storage.Command {
+	if v.Level() < feature.Cards || v.Clock()%3 != 0 {
+		return c.endQuarantine(v)
+	}
+	for l := range v.Leases(netip.Addr{}) {
+		if l.Status == lease.Bound && c.w.oneIn(2) {
+			return storage.Decline{Addr: l.Addr, Key: l.Client, HType: l.HType, CHAddr: l.CHAddr, ByOperator: true}
+		}
+	}
+	return nil
 }
 
 // answeredProbe checks that an address is taken out of service only after a probe that is not a brief ping.
@@ -96,7 +110,7 @@ func (j *judge) leftToOtherCard(index int, c *storage.Decline, old *lease.Lease,
 		return
 	}
 	running := old.Status == lease.Bound && old.Booked > v.Clock()
-	if running && v.Level() >= feature.Cards && earlier != "" && c.CHAddr == old.CHAddr {
+	if running && v.Level() >= feature.Cards && !c.ByOperator && earlier != "" && c.CHAddr == old.CHAddr {
 		j.broken("P7: entry %d has %v declined, although another card has had its booking", index, c.Addr)
 	}
 }

@@ -38,6 +38,10 @@ func TestWorlds_PlayEveryCommandAndSetting(t *testing.T) {
 		// Small worlds with frequent faults are quick, and draw the same commands and settings as other worlds.
 		o := Options{Seed: uint64(worlds + 1), Nodes: 3, Devices: 6, Lasts: 3 * time.Minute}
 		o.faultPace, o.committed = 2*time.Second, played.command
+		if worlds%5 == 4 { // Other worlds rarely have two clones on a link with a free address.
+			o.Aim = "copies"
+			o.Pool = 4
+		}
 		if v := play(o, false); len(v.Failures) > 0 {
 			t.Errorf("world %d of the sample: %s", o.Seed, v.Failures[0])
 		}
