@@ -145,14 +145,15 @@ func (w *world) bootClones() error {
 	return keepRenewing(clones...)
 }
 
-// changeCards restarts one machine with a new card each time, more often than a card may have addresses.
+// changeCards restarts one machine three times with a new card. A fifth card would count as a sign of clones,
+// and raise an alarm (V4-085).
 func (w *world) changeCards(link byte) error {
 	c := w.newOriginal(link)
 	if err := c.boot(); err != nil {
 		return err
 	}
 	first := c.address()
-	for range 4 {
+	for range 3 {
 		c.leaveAll()
 		c = c.newCard()
 		if err := c.boot(); err != nil {

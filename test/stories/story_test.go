@@ -73,7 +73,7 @@ import (
 // each step, only addresses that have answered another kind of probe may be out of service:
 //
 //	clones       three machines with one identifier boot in turn, and must get different addresses
-//	new-cards    a machine restarts four times with a new card, and must keep its address
+//	new-cards    a machine restarts three times with a new card, and must keep its address
 //	second-card  a second card declines the address of the first card, which must keep it
 //	echoes       a newcomer and new-cards, behind a router that answers every ping
 //

@@ -15,6 +15,7 @@ clones
 new-cards
 second-card
 echoes
+alarms
 -- dhcp.yaml --
 subnets:
   - {prefix: 10.6.0.0/24, allocation: lowest, pools: [10.6.0.10-10.6.0.99]}
