@@ -81,8 +81,8 @@ func (d *device) findsClone(a netip.Addr) bool {
 	return slices.ContainsFunc(d.c.devices, func(o *device) bool { return o.isLike(d) && o.uses(a) })
 }
 
-// quarantineOrEnd returns a command that ends quarantines. Sometimes the operator takes a bound address out of
-// service instead, whichever cards have had it.
+// quarantineOrEnd returns a command that ends quarantines. Sometimes the operator takes a bound address out
+// of service instead, whichever cards have had it.
 func (c *cluster) quarantineOrEnd(v storage.View) storage.Command {
 	if v.Level() < feature.Cards || v.Clock()%3 != 0 {
 		return c.endQuarantine(v)

@@ -146,7 +146,7 @@ func (w *world) bootClones() error {
 }
 
 // changeCards restarts one machine three times with a new card. A fifth card would count as a sign of clones,
-// and raise an alarm (V4-085).
+// and raise an alarm.
 func (w *world) changeCards(link byte) error {
 	c := w.newOriginal(link)
 	if err := c.boot(); err != nil {
