@@ -91,7 +91,7 @@ func (s *Server) probe4(ctx context.Context, b *buffers4) outcome.Outcome {
 func (s *Server) probeInPath(ctx context.Context, b *buffers4, tries int) (dhcp4.Finding, outcome.Outcome) {
 	target := b.decision.Probe
 	switch {
-	case !target.Brief && tries >= probeTries:
+	case !target.Brief && !target.Instead && tries >= probeTries:
 		return dhcp4.Unprobed, outcome.AddressesInUse
 	case tries >= dhcp4.AnswersMax:
 		return dhcp4.Unprobed, 0
@@ -100,6 +100,9 @@ func (s *Server) probeInPath(ctx context.Context, b *buffers4, tries int) (dhcp4
 		return dhcp4.Unprobed, outcome.Overloaded // The client retransmits.
 	default:
 		return dhcp4.Unprobed, 0
+	}
+	if d := &b.decision; target.Brief && tries == 0 && !d.Private && !d.Answer.Firm && d.Proposal.Command == nil {
+		s.notifier.Handled(b.exchange, target.Addr) // Other nodes must not choose the address during the ping.
 	}
 	s.turns.Rest()
 	defer s.turns.Resume(false)
