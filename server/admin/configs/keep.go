@@ -27,7 +27,8 @@ func (k *keeping) lose(at *config.Step) {
 	k.lost = append(k.lost, config.Change{Kind: config.Removed, Path: at.String(), At: at, Text: "removed"})
 }
 
-// without removes the kept reservations from lost, and each path that is listed again.
+// without removes the kept reservations from lost, and each path that is listed again. It also removes the
+// loss of the key keep, because a file that takes a reservation over undoes nothing.
 func (k keeping) without(lost []config.Change) []config.Change {
 	listed := make(map[string]bool)
 	for _, p := range k.kept { // A diff shows it as removed if its subnet has another prefix.
@@ -36,7 +37,7 @@ func (k keeping) without(lost []config.Change) []config.Change {
 	return slices.DeleteFunc(lost, func(c config.Change) bool {
 		again := listed[c.Path]
 		listed[c.Path] = true
-		return again
+		return again || c.Kind == config.Removed && c.At != nil && c.At.Name == "keep"
 	})
 }
 
