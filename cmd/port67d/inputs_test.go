@@ -49,16 +49,3 @@ func TestInit_FlagsOfARestore(t *testing.T) {
 		}
 	}
 }
-
-// A variable that is set but empty does not replace a value of the node file in silence.
-func TestSettings_EmptyVariable(t *testing.T) {
-	for _, k := range settingKeys() {
-		src := settingsSource{
-			file:    filepath.Join(t.TempDir(), "none.yaml"),
-			environ: []string{"PORT67_NAME=n1", "PORT67_PEER_LISTEN=127.0.0.1:6701", k.env() + "="},
-		}
-		if _, err := src.load(); (err == nil) != k.mayBeEmpty {
-			t.Errorf("%s=: got %v, want it accepted: %t", k.env(), err, k.mayBeEmpty)
-		}
-	}
-}

@@ -35,7 +35,7 @@ type settingKey struct {
 	preset  string // the default, written like the example; empty if there is none
 	unset   string // behaviour without a value, if there is no default
 	list    bool
-	// mayBeEmpty means that an empty flag or variable is a valid list, which overrides that of the file.
+	// mayBeEmpty means that an empty flag is a valid list, which overrides that of the file.
 	mayBeEmpty bool
 	take       func(s *node.Settings, word rawValue) error
 }

@@ -192,7 +192,8 @@ func TestReservations_BesideARecord(t *testing.T) {
 	} {
 		_, err := configs.ApplyConfig(t.Context(), &adminv1.ApplyConfigRequest{Source: "subnets:\n" +
 			"  - prefix: 10.67.0.0/16\n    reservations:\n" +
-			"      - {address: " + c.address + ", hardware: '" + c.hardware + "', hostname: file}\n"})
+			"      - {address: " + c.address + ", hardware: '" + c.hardware + "', hostname: file}\n",
+			Overwrite: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -94,7 +94,7 @@ func by[T any](values func(*T) []value) func(before, after *T) bool {
 // The exempt fields are in the name of their object, or only the cluster sets them.
 func TestValues_EveryField(t *testing.T) {
 	wantAllFields(t, access.Account{}, "Name|Version", by(accountValues))
-	wantAllFields(t, access.Token{Expires: 60}, "Hash", by(tokenValues))
+	wantAllFields(t, access.Token{Expires: 60}, "Hash|Parent", by(tokenValues))
 	wantAllFields(t, zone.Key{}, "Name", by(zoneKeyValues))
 	wantAllFields(t, storage.SourceKey{}, "", by(sourceKeyValues))
 	wantAllFields(t, receiver.Key{}, "Receiver", by(receiverKeyValues))

@@ -11,7 +11,7 @@ event-receivers:
   - {name: port, syslog: "tcp://siem.example.org:0", secret: x}
   - {name: bracket, syslog: "tcp://[siem]:601"}
 # problems:
-# dhcp.yaml:2:82: event-receivers[0].events[1]: "leases": use lease, renewal, reservation, node, config or alarm (did you mean lease?)
+# dhcp.yaml:2:82: event-receivers[0].events[1]: "leases": use lease, renewal, import, reservation, node, config or alarm (did you mean lease?)
 # dhcp.yaml:3:12: event-receivers[1].name: ipam is also the name of event-receivers[0]: use a unique name
 # dhcp.yaml:4:5: event-receivers[2].name: missing: add the name that dhcpctl receiver uses for this receiver
 # dhcp.yaml:4:11: event-receivers[2].url: the URL must not contain a user name or password: remove it, and run dhcpctl receiver key set NAME --authorization FILE
