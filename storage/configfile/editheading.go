@@ -19,6 +19,11 @@ const (
 	headingTime   = ", written "
 )
 
+// Heading returns the first line of a text that is based on a revision of this cluster.
+func Heading(revision uint64) string {
+	return headingBegins + strconv.FormatUint(revision, 10) + headingGoesOn + "\n"
+}
+
 // WithHeading returns the text of a revision with a first line that identifies the revision. The time
 // distinguishes it from the revision with the same number in another cluster.
 func WithHeading(text string, of Origin, author string) string {

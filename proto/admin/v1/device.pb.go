@@ -595,8 +595,7 @@ type DraftDeviceBlockResponse struct {
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// block is the block that the text adds, changes or removes.
 	Block *DeviceBlock `protobuf:"bytes,3,opt,name=block,proto3" json:"block,omitempty"`
-	// notes say what the change means for the running leases, for DHCPv6, and for a configuration file that is
-	// kept elsewhere. Each note is a paragraph.
+	// notes say what the change means for the running leases and for DHCPv6. Each note is a paragraph.
 	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	// comment is a proposal for the comment of the revision.
 	Comment       string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`

@@ -1857,8 +1857,8 @@ func (x *DraftSubnetRequest) GetExclude() []string {
 
 type DraftSubnetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// source is the new text. revision is the current revision, on which the text is based: pass it to
-	// ApplyConfig as expected_revision.
+	// source is the new text, with a first line that names the revision. revision is the current revision, on
+	// which the text is based: pass it to ApplyConfig as expected_revision.
 	Source        string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Revision      uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -20,6 +20,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage"
+	"port67/storage/configfile"
 )
 
 // ExplainClient returns a client for the ExplainService of n1, which serves clients on eth0.
@@ -171,3 +172,9 @@ func SubnetClient(t *testing.T, source string) adminv1.SubnetServiceClient {
 
 // ErrorOf returns the error of a call.
 func ErrorOf[T any](_ T, err error) error { return err }
+
+// TextOf returns the text of a draft without its heading.
+func TextOf(draft interface{ GetSource() string }) string {
+	text, _, _ := configfile.CutHeading(draft.GetSource())
+	return text
+}

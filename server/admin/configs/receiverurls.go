@@ -29,6 +29,13 @@ func TextFor(ctx context.Context, text string) (string, error) {
 	return hidden, nil
 }
 
+// DraftFor is TextFor for an edit of the current text. The result begins with the heading of the current
+// revision, because ApplyConfig would otherwise take it for the caller's file, and keep a block that it lacks.
+func DraftFor(ctx context.Context, now *State, text string) (string, error) {
+	text, err := TextFor(ctx, text)
+	return configfile.Heading(now.Revision) + text, err
+}
+
 // withStoredPaths returns next with the stored URL for each receiver whose path is hidden. It refuses a
 // hidden path unless a stored receiver has the same name and the same host.
 func withStoredPaths(now *State, next Next) (Next, error) {

@@ -96,7 +96,7 @@ func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDevice
 	if err := checkDraft(now.Config, source, edited, b, b.test()); err != nil {
 		return nil, err
 	}
-	if source, err = configs.TextFor(ctx, source); err != nil {
+	if source, err = configs.DraftFor(ctx, &now, source); err != nil {
 		return nil, err
 	}
 	return &adminv1.DraftDeviceBlockResponse{
@@ -131,7 +131,7 @@ func (s *Service) draftUnblock(ctx context.Context, now *configs.State, words st
 	if err := checkDraft(now.Config, source, edited, b, ""); err != nil {
 		return nil, err
 	}
-	if source, err = configs.TextFor(ctx, source); err != nil {
+	if source, err = configs.DraftFor(ctx, now, source); err != nil {
 		return nil, err
 	}
 	return &adminv1.DraftDeviceBlockResponse{

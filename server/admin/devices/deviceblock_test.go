@@ -13,6 +13,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/configfile"
 	"port67/storage/lease"
 )
 
@@ -63,8 +64,8 @@ func TestDeviceBlock_KeepsTheText(t *testing.T) {
 				t.Errorf("got %v, want the reason %q", last, want)
 			}
 			back := draftBlock(t, conn, &adminv1.DraftDeviceBlockRequest{Device: "02-67-00-0D-0E-0F", Unblock: true})
-			if back.GetSource() != source {
-				t.Errorf("got\n%s\nwant\n%s", back.GetSource(), source)
+			if want := configfile.Heading(back.GetRevision()) + source; back.GetSource() != want {
+				t.Errorf("got\n%s\nwant\n%s", back.GetSource(), want)
 			}
 		})
 	}
@@ -99,7 +100,7 @@ func TestDraftSubnet_ExclusionsKeepTheirText(t *testing.T) {
 	}
 	api := admintest.SubnetClient(t, head+"      - 10.67.0.9 # gone\n")
 	draft, err := api.DraftSubnet(admintest.Deadline(t), req)
-	if want := head + "      - 10.67.0.64/30\n"; err != nil || draft.GetSource() != want {
+	if want := head + "      - 10.67.0.64/30\n"; err != nil || admintest.TextOf(draft) != want {
 		t.Errorf("got %q, %v; want %q", draft.GetSource(), err, want)
 	}
 	for _, wrong := range []string{"10.68.0.1", "ten", "2001:db8::1"} {
@@ -110,4 +111,26 @@ func TestDraftSubnet_ExclusionsKeepTheirText(t *testing.T) {
 			t.Errorf("%s: got %v, want a problem of the field exclude", wrong, got)
 		}
 	}
+}
+
+// A script applies drafts as they are. Its blocks survive its file, and its unblock takes effect.
+func TestDeviceBlock_DraftsAreNoFiles(t *testing.T) {
+	const file = "subnets: [{prefix: 10.67.0.0/16}]\n"
+	conn := admintest.Connect(t, admintest.New(t))
+	want := func(when string, n int) {
+		t.Helper()
+		list, err := adminv1.NewDeviceServiceClient(conn).ListDeviceBlocks(admintest.Deadline(t),
+			&adminv1.ListDeviceBlocksRequest{})
+		if err != nil || len(list.GetBlocks()) != n {
+			t.Fatalf("%s: got %v and %v, want %d blocks", when, list, err, n)
+		}
+	}
+	applyText(t, conn, file)
+	req := &adminv1.DraftDeviceBlockRequest{Device: "02:67:00:0d:0e:0f"}
+	applyText(t, conn, draftBlock(t, conn, req).GetSource())
+	applyText(t, conn, file)
+	want("after the file", 1)
+	req.Unblock = true
+	applyText(t, conn, draftBlock(t, conn, req).GetSource())
+	want("after the unblock", 0)
 }

@@ -318,7 +318,7 @@ func (d *subnetDraft) checked(ctx context.Context) (*adminv1.DraftSubnetResponse
 			return nil, errByHand(subnet.String())
 		}
 	}
-	source, err := configs.TextFor(ctx, d.source)
+	source, err := configs.DraftFor(ctx, &d.now, d.source)
 	return &adminv1.DraftSubnetResponse{Source: source, Revision: d.now.Revision}, err
 }
 

@@ -52,8 +52,8 @@ func TestDraftSubnet(t *testing.T) {
 		},
 	} {
 		got, err := admintest.SubnetClient(t, c.before).DraftSubnet(admintest.Deadline(t), req)
-		if err != nil || got.GetSource() != c.after {
-			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, got.GetSource(), c.after)
+		if err != nil || admintest.TextOf(got) != c.after {
+			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, admintest.TextOf(got), c.after)
 		}
 	}
 	_, err := admintest.SubnetClient(t, "subnets: [{prefix: 10.67.0.0/16, options}]\n").DraftSubnet(admintest.Deadline(t), req)
@@ -76,8 +76,8 @@ func TestDraftPool(t *testing.T) {
 		got, err := admintest.SubnetClient(t, head+c.before).DraftPool(admintest.Deadline(t), &adminv1.DraftPoolRequest{
 			Prefix: "10.67.0.0/24", Pool: c.pool, Range: "10.67.0.10-10.67.0.99",
 		})
-		if err != nil || got.GetSource() != head+c.after {
-			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, got.GetSource(), head+c.after)
+		if err != nil || admintest.TextOf(got) != head+c.after {
+			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, admintest.TextOf(got), head+c.after)
 		}
 	}
 }
@@ -110,15 +110,15 @@ func TestDraftSubnet_Change(t *testing.T) {
     pools:
       - 10.67.1.0-10.67.1.99 # guests
 `
-	if err != nil || got.GetSource() != after {
-		t.Errorf("got %v,\n%s\nwant\n%s", err, got.GetSource(), after)
+	if err != nil || admintest.TextOf(got) != after {
+		t.Errorf("got %v,\n%s\nwant\n%s", err, admintest.TextOf(got), after)
 	}
 	pool, err := api.DraftPool(admintest.Deadline(t), &adminv1.DraftPoolRequest{
 		Prefix: "10.67.0.0/16", Pool: "10.67.1.0-10.67.1.99", Name: "Guests", UpdateMask: mask("name", "note"),
 	})
 	want := strings.Replace(before, "- 10.67.1.0-10.67.1.99", "- {range: 10.67.1.0-10.67.1.99, name: Guests}", 1)
-	if err != nil || pool.GetSource() != want {
-		t.Errorf("got %v,\n%s\nwant\n%s", err, pool.GetSource(), want)
+	if err != nil || admintest.TextOf(pool) != want {
+		t.Errorf("got %v,\n%s\nwant\n%s", err, admintest.TextOf(pool), want)
 	}
 	for field, req := range map[string]*adminv1.DraftSubnetRequest{
 		"name": {Name: strings.Repeat("x", 300)}, "relays": {Relays: []string{"10.67"}}, "lease_time": {LeaseTime: "48h"},
@@ -192,8 +192,8 @@ func TestDraftSubnet_SingleLeaseTime(t *testing.T) {
 			Prefix: "10.69.0.0/24", LeaseTime: test.time, SingleLeaseTime: test.single,
 			UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"lease_time"}},
 		})
-		if got.GetSource() != text(test.want) {
-			t.Errorf("%+v: got %q, %v", test, got.GetSource(), err)
+		if admintest.TextOf(got) != text(test.want) {
+			t.Errorf("%+v: got %q, %v", test, admintest.TextOf(got), err)
 		}
 	}
 }

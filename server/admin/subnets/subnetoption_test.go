@@ -38,8 +38,8 @@ func TestDraftSubnet_Options(t *testing.T) {
 		got, err := admintest.SubnetClient(t, text(c.before)).DraftSubnet(admintest.Deadline(t), &adminv1.DraftSubnetRequest{
 			Prefix: "10.67.0.0/24", UpdateMask: &fieldmaskpb.FieldMask{}, Options: map[string]string{c.option: c.value},
 		})
-		if err != nil || got.GetSource() != text(c.after) {
-			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, got.GetSource(), text(c.after))
+		if err != nil || admintest.TextOf(got) != text(c.after) {
+			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, admintest.TextOf(got), text(c.after))
 		}
 	}
 }
@@ -81,7 +81,7 @@ func TestListOptions(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", prefix, err)
 		}
-		list, err = admintest.SubnetClient(t, draft.GetSource()).ListOptions(admintest.Deadline(t), &adminv1.ListOptionsRequest{Prefix: prefix, Pool: pool})
+		list, err = admintest.SubnetClient(t, admintest.TextOf(draft)).ListOptions(admintest.Deadline(t), &adminv1.ListOptionsRequest{Prefix: prefix, Pool: pool})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,12 +99,12 @@ func TestDraft_Delete(t *testing.T) {
 	const lab = "  # The lab.\n  - prefix: 10.68.0.0/24\n    pools: [10.68.0.5, 10.68.0.7] # two\n"
 	api := admintest.SubnetClient(t, hall+lab)
 	subnet, err := api.DraftSubnet(admintest.Deadline(t), &adminv1.DraftSubnetRequest{Prefix: "10.68.0.0/24", Delete: true})
-	if err != nil || subnet.GetSource() != hall {
-		t.Errorf("got %v,\n%s\nwant\n%s", err, subnet.GetSource(), hall)
+	if err != nil || admintest.TextOf(subnet) != hall {
+		t.Errorf("got %v,\n%s\nwant\n%s", err, admintest.TextOf(subnet), hall)
 	}
 	pool, err := api.DraftPool(admintest.Deadline(t), &adminv1.DraftPoolRequest{Prefix: "10.68.0.0/24", Pool: "10.68.0.5", Delete: true})
-	if want := hall + strings.Replace(lab, "10.68.0.5, ", "", 1); err != nil || pool.GetSource() != want {
-		t.Errorf("got %v,\n%s\nwant\n%s", err, pool.GetSource(), want)
+	if want := hall + strings.Replace(lab, "10.68.0.5, ", "", 1); err != nil || admintest.TextOf(pool) != want {
+		t.Errorf("got %v,\n%s\nwant\n%s", err, admintest.TextOf(pool), want)
 	}
 	_, err = api.DraftPool(admintest.Deadline(t), &adminv1.DraftPoolRequest{Prefix: "10.68.0.0/24", Pool: "10.68.0.6", Delete: true})
 	admintest.WantCode(t, err, codes.NotFound)
@@ -114,9 +114,9 @@ func TestDraft_Delete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := admintest.SubnetClient(t, none.GetSource()).DraftSubnet(admintest.Deadline(t), &adminv1.DraftSubnetRequest{Prefix: "10.67.0.0/24"})
-	if err != nil || again.GetSource() != hall {
-		t.Errorf("got %v,\n%s\nwant\n%s", err, again.GetSource(), hall)
+	again, err := admintest.SubnetClient(t, admintest.TextOf(none)).DraftSubnet(admintest.Deadline(t), &adminv1.DraftSubnetRequest{Prefix: "10.67.0.0/24"})
+	if err != nil || admintest.TextOf(again) != hall {
+		t.Errorf("got %v,\n%s\nwant\n%s", err, admintest.TextOf(again), hall)
 	}
 	_, err = admintest.SubnetClient(t, hall+lab+"shared-networks: [{name: floor, subnets: [10.67.0.0/24, 10.68.0.0/24]}]\n").DraftSubnet(admintest.Deadline(t), only)
 	if got := admintest.WantCode(t, err, codes.FailedPrecondition).Message(); !strings.Contains(got, "shared network floor") {
@@ -130,8 +130,8 @@ func TestDraftOptions(t *testing.T) {
 		Options: map[string]string{"domain-name": "", "42": "10.67.0.1, 10.67.0.2"},
 	})
 	want := strings.Replace(admintest.Source, "domain-name: example.org", "ntp-servers: [10.67.0.1, 10.67.0.2]", 1)
-	if err != nil || draft.GetSource() != want {
-		t.Errorf("%v, got\n%s\nwant\n%s", err, draft.GetSource(), want)
+	if err != nil || admintest.TextOf(draft) != want {
+		t.Errorf("%v, got\n%s\nwant\n%s", err, admintest.TextOf(draft), want)
 	}
 	_, err = api.DraftOptions(admintest.Deadline(t), &adminv1.DraftOptionsRequest{Options: map[string]string{"routers": "x"}})
 	if err == nil || !strings.Contains(err.Error(), "options.routers") {

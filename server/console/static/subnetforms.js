@@ -164,9 +164,7 @@ const withdraw = (place, what, path, request, effect, deleted, restored, records
 
 /** changeOf compares a draft with the active configuration, and returns the argument for preview. */
 export async function changeOf(draft) {
-  // Without the heading, the text would count as the account's file.
-  const source = `# Revision ${draft.revision} of the configuration\n${draft.source}`;
-  const request = { source, name: fileName, expected_revision: draft.revision };
+  const request = { source: draft.source, name: fileName, expected_revision: draft.revision };
   const [diff, { revision: now }] = await Promise.all([post("/v1/config:diff", { ...request, changes_only: true }), get("/v1/config").catch(() => ({}))]);
   return { request, diff, lines: linesOf(now?.source ?? "", draft.source), apply: (more) => post("/v1/config:apply", { ...request, ...more }) };
 }
@@ -204,7 +202,7 @@ async function propose(place, title, path, fieldsOf, bodyOf, again, values = {})
  * linesOf shows the lines that differ between two texts, with one line of context above. It ignores the revision comment in the first line of before.
  */
 function linesOf(before, after) {
-  const [old, now] = [before.replace(/^# Revision .*\n/, ""), after].map((text) => text.split("\n"));
+  const [old, now] = [before, after].map((text) => text.replace(/^# Revision .*\n/, "").split("\n"));
   let first = 0;
   while (first < old.length && first < now.length && old[first] === now[first]) first++;
   let last = 0;
