@@ -25,8 +25,7 @@ func (j job) drafts(device string, unblock bool) {
 	draft, err := adminv1.NewDeviceServiceClient(j.conn).DraftDeviceBlock(admintest.Deadline(j.t),
 		&adminv1.DraftDeviceBlockRequest{Device: device, Unblock: unblock})
 	admintest.WantCode(j.t, err, codes.OK)
-	heading := fmt.Sprintf("# Revision %d of the configuration\n", draft.GetRevision())
-	j.applies(heading+draft.GetSource(), codes.OK)
+	j.applies(draft.GetSource(), codes.OK)
 }
 
 func (j job) wantBlocks(want int) {
@@ -77,6 +76,18 @@ func TestApplyConfig_FileTakesABlockOver(t *testing.T) {
 		j.applies(officeFile, codes.OK)
 		j.wantBlocks(2)
 	}
+}
+
+// A copy of the configuration does not bring back a block that a colleague has lifted since.
+func TestApplyConfig_BlockThatAColleagueHasLifted(t *testing.T) {
+	j := newJob(t, storage.Level)
+	j.applies(officeFile, codes.OK)
+	j.drafts(stolen, false)
+	j.applies(withLease(officeFile, "2h"), codes.OK)
+	copied := j.text()
+	admintest.ApplyAsColleague(t, j.cluster, withLease(officeFile, "2h"))
+	j.wantBlocks(0)
+	j.applies(copied, codes.FailedPrecondition)
 }
 
 // Release 1.1.0 does not list the blocks of files in a revision.

@@ -329,7 +329,7 @@ func undoneByFile(now *State, from base, next *config.Config, changes []config.C
 			continue
 		}
 		earlier := from
-		if h.Revision != from.revision {
+		if h.Revision != from.revision || len(blockNames(next)) > 0 { // from lacks the blocks of commands.
 			earlier = now.remembered(h.Revision)
 		}
 		conflicts := overwrittenBy(changes, now, earlier)
