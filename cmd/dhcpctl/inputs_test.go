@@ -48,7 +48,6 @@ func TestInputs_AreNotDropped(t *testing.T) {
 		"reservation add --hostname: empty":  "the reservation has no host name",
 		"lease reserve --hostname: empty":    "the reservation does not get the host name of the lease",
 		"reservation add --address: empty":   "the cluster chooses no address",
-		"user update --subnet: empty":        "the account is no longer restricted to subnets",
 		"reservation update --option: empty": "an empty value clears the field",
 	}
 	for _, f := range reservationapi.Fields() {

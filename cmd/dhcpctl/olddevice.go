@@ -160,18 +160,21 @@ func blocksOf(list ...*adminv1.Reservation) (blocks []*adminv1.BlockedAddress) {
 	return blocks
 }
 
-// blocksOfChanges returns the blocks of the rows that an import adds or changes.
+// blocksOfChanges returns the blocks of the rows that an import adds or changes. If the node has omitted some
+// of these rows, it returns all blocks.
 func blocksOfChanges(resp *adminv1.ImportReservationsResponse) []*adminv1.BlockedAddress {
 	changed := map[string]bool{}
+	omitted := resp.GetAdded() + resp.GetChanged()
 	for _, r := range resp.GetRows() {
 		isChange := r.GetResult() == adminv1.ImportedRowResult_IMPORTED_ROW_RESULT_ADDED ||
 			r.GetResult() == adminv1.ImportedRowResult_IMPORTED_ROW_RESULT_CHANGED
 		if isChange && !r.GetWaits() {
 			changed[r.GetReservation().GetAddress()] = true
+			omitted--
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(resp.GetBlocked()), func(x *adminv1.BlockedAddress) bool {
-		return !changed[x.GetAddress()]
+		return omitted <= 0 && !changed[x.GetAddress()]
 	})
 }
 

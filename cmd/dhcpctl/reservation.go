@@ -353,6 +353,9 @@ value clears a field. --label replaces all labels, and --option all options.
 				paths = append(paths, "options")
 			}
 			for _, key := range unlabel {
+				if _, isSet := r.GetLabels()[key]; isSet || strings.Contains(key, "=") {
+					return cli.Usagef(c, "--remove-label %s: give only the key of a label that --label does not set", key)
+				}
 				paths = append(paths, "labels."+key)
 			}
 			if len(paths) == 0 && !old.gone {

@@ -138,12 +138,13 @@ programs.
 func userUpdate(inv *invocation.Invocation) *cobra.Command {
 	var role string
 	var a adminv1.Account
+	var allSubnets bool
 	c := &cobra.Command{
 		Use:   "update NAME",
 		Short: "Change an account",
 		Long: `Change the role, the subnets or the status of an account. Only the fields for which you
-give a flag are changed; --subnet "" removes the restriction to subnets. --disabled
-takes effect at once: the account's logins, tokens and certificates are refused.`,
+give a flag are changed. --disabled takes effect at once: the account's logins, tokens and
+certificates are refused.`,
 		Example: "  dhcpctl user update ada --role operator\n  dhcpctl user update ada --disabled",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -157,8 +158,12 @@ takes effect at once: the account's logins, tokens and certificates are refused.
 					mask.Paths = append(mask.Paths, field)
 				}
 			}
+			if allSubnets {
+				mask.Paths = append(mask.Paths, "subnets")
+			}
 			if len(mask.GetPaths()) == 0 {
-				return cli.Usagef(c, "%s: nothing to change: give --role, --subnet or --disabled", c.CommandPath())
+				return cli.Usagef(c, "%s: nothing to change: give --role, --subnet, --all-subnets or --disabled",
+					c.CommandPath())
 			}
 			a.Name = args[0]
 			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
@@ -173,7 +178,8 @@ takes effect at once: the account's logins, tokens and certificates are refused.
 	c.Flags().StringVar(&role, "role", "", "new role: viewer, operator, editor or administrator")
 	c.Flags().StringSliceVar(&a.Subnets, "subnet", nil,
 		"allow changes only to leases and reservations in this subnet; may be repeated")
-	cli.AllowEmpty(c.Flags(), "subnet")
+	c.Flags().BoolVar(&allSubnets, "all-subnets", false, "remove the restriction to subnets")
+	cli.Excludes(c.Flags(), "all-subnets", "subnet")
 	c.Flags().BoolVar(&a.Disabled, "disabled", false, "disable the account; --disabled=false enables it again")
 	return inv.Changes(c)
 }

@@ -198,8 +198,8 @@ func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadli
 		return words
 	}
 	r := &adminv1.Revision{Revision: revision}
-	if before, _ := configs.RevisionIn(history, revision-1); max(len(h.Source),
-		len(before.Source)) <= comparedLenMax {
+	i := slices.IndexFunc(history, func(h storage.Revision) bool { return h.Revision == revision })
+	if before := &history[max(i-1, 0)]; max(len(h.Source), len(before.Source)) <= comparedLenMax {
 		configs.DescribeChanges([]*adminv1.Revision{r}, history)
 	}
 	words := r.GetChanges()

@@ -571,9 +571,24 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 	e.Store(&change.Record)
 	change.Record.Options = append([][]byte{}, change.Record.Options...) // Not nil: see keepOptions.
 	change.Record.Extras = append([][]byte{}, change.Record.Extras...)
+	if err := s.checkRelease(&old, &change.Record, req); err != nil {
+		return nil, err
+	}
 	resp.Warnings = append(resp.Warnings, s.scriptWarnings(now.Compiled, &e, in.Prefix)...)
 	resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &old, change, guard)
 	return resp, err
+}
+
+// checkRelease refuses an update whose only effect would be to release labels that a restore has withheld,
+// unless the update sets labels. Such an update is usually a mistyped attempt to remove a label.
+func (s *Service) checkRelease(old, next *reservation.Record, req *adminv1.UpdateReservationRequest) error {
+	var withheld bool
+	s.Cluster.Read(func(v storage.View) { withheld = len(old.Labels) > 0 && v.OldLabels().Has(old) })
+	if !withheld || len(req.GetReservation().GetLabels()) > 0 || !old.SameContent(next) {
+		return nil
+	}
+	return api.ErrField("update_mask", "the update changes nothing, so the restored labels of the reservation "+
+		"stay withheld: check the spelling of the label")
 }
 
 // moveToFile replaces the record old by r in the configuration file, and returns the revision afterwards.
