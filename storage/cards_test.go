@@ -134,3 +134,19 @@ func TestClones_Limit(t *testing.T) {
 	}
 	w.want(TooMany, Bind{Client: clonedCard(2), Addr: l.Addr.Next(), Mode: Selecting})
 }
+
+// A node notes a DECLINE with an upper bound of cluster time, which can lie after the start of the next lease.
+func TestShared_EndsAfterADecline(t *testing.T) {
+	w := newWorld(t, office())
+	first, second := clonedCard(1), clonedCard(2)
+	a := w.must(Bind{Client: first, Link: link, Mode: Rapid}).Lease.Addr
+	w.must(Bind{Client: second, Link: link, Addr: a, Mode: Selecting})
+	w.must(declineOf(second, a))
+	now := w.must(Bind{Client: second, Link: link, Mode: Rapid}).Lease.Start
+	seen := SharedAddress{Addr: a, Until: now + 3600, Machines: [2]Sharer{
+		{Machine: second.machine(), Last: now + 2}, {Machine: first.machine(), Last: now},
+	}}
+	if got := w.view().SharedAddresses(now, seen); len(got) > 0 {
+		t.Errorf("got %v, want no shared address", got)
+	}
+}

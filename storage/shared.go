@@ -95,13 +95,15 @@ func (v View) hasMoved(m, other *Sharer, shared *lease.Lease, link *config.Link)
 	clone := linkClient{s: v.s, key: m.Client, hardware: hardware, chaddr: m.CHAddr}
 	home, _ := v.s.config.SubnetOf(shared.Addr)
 	byHardware = byHardware || clone.isOtherCard(home, shared) || !v.s.before(feature.Cards)
+	// The log has left the address to the other card, so it does not matter when m has got its own.
+	leftToOther := !v.s.before(feature.Cards) && shared.CHAddr == other.CHAddr && shared.SharedUntil == 0
 	for i := range candidates {
 		l := &candidates[i]
 		sub, ok := v.s.config.SubnetOf(l.Addr)
 		// Below feature.Cards, the other clone follows a clone that keeps its identifier to the new address.
 		apart := (l.Client != other.Client || byHardware) && l.SharedUntil == 0
 		if ok && sub.Link == link && l.Addr != shared.Addr && l.Status == lease.Bound && !l.Firmware && apart &&
-			l.Start >= m.Last {
+			(l.Start >= m.Last || leftToOther) {
 			return true
 		}
 	}

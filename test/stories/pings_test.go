@@ -107,9 +107,13 @@ func (c *client) newCard() *client {
 	return other
 }
 
-// boot requires an address for the client, after a pause in which every node has applied the earlier boots.
+// bootPause is the time between two boots of one identifier. A node that has just returned needs it to apply
+// the earlier boot, and to finish its own copies of those messages.
+const bootPause = 2 * time.Second
+
+// boot requires an address for the client, after bootPause.
 func (c *client) boot() error {
-	pass(100 * time.Millisecond)
+	pass(bootPause)
 	c.idle(400 * time.Millisecond)
 	if !c.getsACK((*client).discover) {
 		return fmt.Errorf("unserved: %v gets no address", c.card)
@@ -174,7 +178,7 @@ func (w *world) declineSecondCard() error {
 	if err := first.boot(); err != nil {
 		return err
 	}
-	pass(100 * time.Millisecond)
+	pass(bootPause)
 	second := first.newCard()
 	ack := second.selectOffer()
 	if ack == nil || ack.MessageType() != dhcpv4.MessageTypeAck || givenIn(ack).Addr() != first.address() {
