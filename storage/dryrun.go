@@ -29,8 +29,8 @@ func (v View) DryRunImport(commands []TakeLease) []Result {
 	results := make([]Result, len(commands))
 	taken := lease.NewTable() // the leases that earlier commands would store
 	for i, c := range commands {
-		var beyond bool
-		if results[i], beyond = Beyond(c, v.s.level); beyond {
+		if refusal, beyond := Beyond(c, v.s.level); beyond {
+			results[i] = refusal
 			continue
 		}
 		s := *v.s

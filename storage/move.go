@@ -24,7 +24,7 @@ func (c *linkClient) successor(sub *config.CompiledSubnet, l *lease.Lease) netip
 	if !ok {
 		return netip.Addr{}
 	}
-	if _, ok = c.withinLimits(a); !ok || c.wouldCrowd(a) {
+	if _, within := c.withinLimits(a); !within || c.wouldCrowd(a) {
 		return netip.Addr{}
 	}
 	return a
