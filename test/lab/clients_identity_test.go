@@ -103,8 +103,8 @@ func TestIdentity_V4_082_V4_085_W_024_W_040(t *testing.T) {
 	}
 }
 
-// Two clones that renew one lease in turn are reported by every node, also after a restart. The report ends
-// when the operator follows its remedy.
+// Two clones that ignore pings, and renew one lease in turn, are reported by every node, also after a
+// restart. The report ends when the operator follows its remedy.
 func TestIdentity_V4_085_SharedAddress(t *testing.T) {
 	r := newBareRig(t, Options{Config: fmt.Sprintf(identityConfig, "strict")})
 	ctx := t.Context()
@@ -113,6 +113,8 @@ func TestIdentity_V4_085_SharedAddress(t *testing.T) {
 	var address string
 	for i := range clones {
 		h, err := r.AddHost(ctx, "", LAN, "")
+		r.must(err)
+		_, err = h.Exec(ctx, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
 		r.must(err)
 		link, err := h.Exec(ctx, "ip", "-brief", "link", "show", "eth0")
 		r.must(err)
