@@ -6,6 +6,7 @@ import (
 
 	"port67/internal/ratelog"
 	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
 	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
 	"port67/storage"
@@ -75,6 +76,9 @@ func (s *Server) probe4(ctx context.Context, b *buffers4) outcome.Outcome {
 			return 0
 		case found == dhcp4.Unprobed && !d.Probe.Instead:
 			return refusal
+		}
+		if found == dhcp4.Pinged { // The search begins again, so that it can return to its first address.
+			s.offers.Drop(exchange.Client{Key: d.Holder, Link: d.Path.Link}, b.exchange)
 		}
 		b.stopsProbing = found == dhcp4.Unprobed
 		s.decide4(b, true)

@@ -71,6 +71,9 @@ func TestPing_RouterAnswersEveryPing(t *testing.T) {
 	if n := strings.Count(trace, "probe "); n != 8 || s.ended != outcome.Offered {
 		t.Errorf("%d pings and the outcome %v, want 8 and an offer", n, s.ended)
 	}
+	if first := strings.Fields(trace[strings.Index(trace, "probe "):])[1]; !strings.Contains(trace, "yiaddr="+first+" ") {
+		t.Errorf("got\n%swant an offer of the first address, %s", trace, first)
+	}
 	want := s.boot(1000, "cid=00c0ffee")
 	for card := 1; card <= 60; card++ {
 		s.boot(card)
