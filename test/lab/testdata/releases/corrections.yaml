@@ -5,3 +5,7 @@
 #   only: finalized    # or unfinalized; without this key, both copies must have the right values
 #   questions: [http 10.67.2.10 boot.ipxe]
 #   right: {/status: 200, /out/4: (absent)}
+
+- why: A file does not lift the block, so the note about files is gone.
+  questions: ['POST /v1/devices:draftBlock {"device": "02:67:00:00:00:a1", "reason": "lost"}']
+  right: {/out/notes/2: (absent)}

@@ -46,6 +46,19 @@
   path: '^/(TYPE )?port67_(pool_held_addresses|raft_losses_bearable)\b'
   optional: true
 
+# Changed defaults
+- why: The new release pings free addresses, and the host of the clients answers for all of them.
+  path: '^/port67_probes_total\{result="in_use"\}'
+  part: '\d+'
+- why: explain passes over the addresses that have answered a ping within the last minute.
+  question: 'offer.sh 70 # after the deletion'
+  path: '^/out/1$'
+  part: '(19|2[0-6])$'
+- why: A draft begins with the heading of its revision.
+  question: '^POST /v1/\w+:draft'
+  path: '^/out/source$'
+  part: '^"(# Revision 6 of the configuration(\\n|\n))?'
+
 # The clock
 - why: Kea's lifetime of a stored lease includes the time for which the copy was stopped.
   question: '^kea[46] lease'
