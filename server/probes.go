@@ -105,7 +105,8 @@ func (s *Server) probeInPath(ctx context.Context, b *buffers4, tries int) (dhcp4
 	default:
 		return dhcp4.Unprobed, 0
 	}
-	if d := &b.decision; target.Brief && tries == 0 && !d.Private && !d.Answer.Firm && d.Proposal.Command == nil {
+	d := &b.decision
+	if target.Brief && tries == 0 && !d.Private && !d.Answer.Firm && d.Proposal.Command == nil {
 		s.notifier.Handled(b.exchange, target.Addr) // Other nodes must not choose the address during the ping.
 	}
 	s.turns.Rest()

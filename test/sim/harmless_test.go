@@ -7,6 +7,11 @@ var harmless = []struct{ why, names string }{
 		"accounts and their tokens decide who may send a command, not what the command does",
 		"PutAccount DeleteAccount AddAPIToken RevokeAPIToken",
 	},
+	{"it only decides when a join token ends", "AddToken.Makers"},
+	{
+		"it only changes which address is chosen, which is played for Offer; an import chooses none",
+		"Bind.Client.OfferInUse TakeLease.Client.OfferInUse",
+	},
 	{"it is in no log; the simulated nodes apply with it, and the judge without it", "SetConfig.Ahead"},
 	{"Apply records the origin, and applies the command inside unchanged", "Audited Conclude"},
 	{"the search for old nodes only reports, or stops those nodes", "ForgetOldMembers RemoveNode.Sought"},

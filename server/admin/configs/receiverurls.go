@@ -30,7 +30,7 @@ func TextFor(ctx context.Context, text string) (string, error) {
 }
 
 // DraftFor is TextFor for an edit of the current text. The result begins with the heading of the current
-// revision, because ApplyConfig would otherwise take it for the caller's file, and keep a block that it lacks.
+// revision, because ApplyConfig would otherwise take it for the caller's file, and keep the lifted block.
 func DraftFor(ctx context.Context, now *State, text string) (string, error) {
 	text, err := TextFor(ctx, text)
 	return configfile.Heading(now.Revision) + text, err
