@@ -50,7 +50,12 @@ func (l *Listener) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.P
 // probe is like Probe, but sends the ARP request for an address in hosts only to that hardware address.
 func (l *Listener) probe(ctx context.Context, targets []dhcp4.Probe, hosts map[netip.Addr]net.HardwareAddr,
 ) ([]server.ProbeAnswer, error) {
+	waiter, err := newWaiter()
+	if err != nil {
+		return nil, wrapError("probes", err)
+	}
 	p := prober{
+		waiter:   waiter,
 		listener: l,
 		links:    l.links.now(),
 		targets:  targets,
@@ -81,7 +86,8 @@ func (l *Listener) probe(ctx context.Context, targets []dhcp4.Probe, hosts map[n
 type prober struct {
 	listener  *Listener
 	links     *table
-	arp, icmp int // sockets; -1 if none is open
+	waiter    waiter // watches the sockets
+	arp, icmp int    // sockets; -1 if none is open
 	id        uint32
 	token     uint64 // returned in each echo reply, so that unsolicited replies are ignored
 	targets   []dhcp4.Probe
@@ -98,6 +104,7 @@ func (p *prober) close() {
 			_ = unix.Close(fd)
 		}
 	}
+	_ = p.waiter.Close()
 }
 
 // send probes one target.
@@ -160,6 +167,9 @@ func (p *prober) sendARP(on *link, a netip.Addr) (err error) {
 			return wrapError("socket for ARP probes", err)
 		}
 		_ = setOptions(p.arp, nil) // The default buffer works too, but only for about 250 answers.
+		if err := p.waiter.watch(unix.EPOLL_CTL_ADD, p.arp, unix.EPOLLIN); err != nil {
+			return wrapError("socket for ARP probes", err)
+		}
 	}
 	sender := netip.IPv4Unspecified()
 	if host := p.hosts[a]; host != nil {
@@ -211,6 +221,9 @@ func (p *prober) sendEcho(a netip.Addr) (err error) {
 		if p.icmp, err = openICMP(); err != nil {
 			return wrapError("socket for ICMP probes", err)
 		}
+		if err := p.waiter.watch(unix.EPOLL_CTL_ADD, p.icmp, unix.EPOLLIN); err != nil {
+			return wrapError("socket for ICMP probes", err)
+		}
 	}
 	b := make([]byte, 0, echoLen)
 	b = append(b, echoRequest, 0, 0, 0)
@@ -253,35 +266,30 @@ func openICMP() (int, error) {
 }
 
 // hear collects answers until all targets have answered, the deadline has passed or ctx has ended. On a busy
-// machine, answers can still be waiting at the deadline, so hear reads up to lateMax more packets.
+// machine, answers can still be waiting at the deadline, so hear reads once more.
 func (p *prober) hear(ctx context.Context, deadline time.Time) {
+	done := func(uintptr) bool { return p.readAll() || ctx.Err() != nil }
+	if p.open == 0 || p.waiter.wait(deadline, done) != nil {
+		p.readAll()
+	}
+}
+
+// readAll processes up to lateMax waiting packets of each socket, and reports whether all targets have
+// answered.
+func (p *prober) readAll() bool {
 	var octets [512]byte
-	for late := 0; p.open > 0 && ctx.Err() == nil && late < lateMax; {
-		millis := 0
-		if left := time.Until(deadline); left > 0 {
-			millis = int(left/time.Millisecond) + 1
-		} else {
-			late++
-		}
-		fds := []unix.PollFd{{Fd: int32(p.arp), Events: unix.POLLIN}, {Fd: int32(p.icmp), Events: unix.POLLIN}}
-		n, err := unix.Poll(fds, millis)
-		if n == 0 || err != nil && !errors.Is(err, unix.EINTR) {
-			return
-		}
-		if n < 0 {
-			continue
-		}
-		if fds[0].Revents != 0 {
-			if n, from, err := unix.Recvfrom(p.arp, octets[:], 0); err == nil {
-				p.heardARP(octets[:n], from)
+	read := func(fd int, heard func([]byte, unix.Sockaddr)) {
+		for count := 0; fd >= 0 && p.open > 0 && count < lateMax; count++ {
+			n, from, err := unix.Recvfrom(fd, octets[:], 0)
+			if err != nil {
+				return
 			}
-		}
-		if fds[1].Revents != 0 {
-			if n, from, err := unix.Recvfrom(p.icmp, octets[:], 0); err == nil {
-				p.heardEcho(octets[:n], from)
-			}
+			heard(octets[:n], from)
 		}
 	}
+	read(p.arp, p.heardARP)
+	read(p.icmp, p.heardEcho)
+	return p.open == 0
 }
 
 // heardARP processes an ARP packet. The sender address of a reply or a request counts as in use.

@@ -31,14 +31,49 @@ func awaitRoom(fd int, most time.Duration) {
 	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, &limit, nil)
 }
 
+// waiter is an epoll instance that the poller watches. A goroutine that waits for its sockets blocks no
+// thread. A blocked thread would keep its processor from other goroutines for up to 10 ms.
+type waiter struct {
+	*os.File
+	raw syscall.RawConn
+}
+
+func newWaiter() (waiter, error) {
+	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	if err != nil {
+		return waiter{}, os.NewSyscallError("epoll_create1", err)
+	}
+	_ = unix.SetNonblock(fd, true) // The descriptor is valid.
+	w := waiter{File: os.NewFile(uintptr(fd), "epoll")}
+	w.raw, _ = w.SyscallConn() // It fails only for a nil file.
+	return w, nil
+}
+
+// watch is epoll_ctl(2).
+func (w waiter) watch(operation, socket int, events uint32) error {
+	return quietControl(w.raw, func(epoll int) error {
+		err := unix.EpollCtl(epoll, operation, socket, &unix.EpollEvent{Events: events})
+		return os.NewSyscallError("epoll_ctl", err)
+	})
+}
+
+// wait calls done at once and after each arrival, until done returns true. It fails at the deadline.
+func (w waiter) wait(deadline time.Time, done func(uintptr) bool) error {
+	if err := w.SetReadDeadline(deadline); err != nil {
+		return err
+	}
+	return w.raw.Read(done)
+}
+
 // quietConn is a UDP socket whose reader can sleep without being woken by datagrams. The poller watches only
 // an epoll instance, which watches the socket.
 type quietConn struct {
-	// UDPConn is closed. The packages of golang.org/x/net require its methods, but for batches and socket
-	// options they call only SyscallConn and LocalAddr.
+	// UDPConn is closed. The packages of golang.org/x/net require its methods, but for socket options
+	// they call only SyscallConn and LocalAddr.
 	*net.UDPConn
-	socket, epoll *os.File
-	raw           rawConn
+	socket *os.File
+	epoll  waiter
+	raw    rawConn
 }
 
 // takeFromPoller moves the socket of conn into a quietConn. It closes conn, even if it fails.
@@ -56,16 +91,13 @@ func takeFromPoller(conn *net.UDPConn) (*quietConn, error) {
 		return nil, err
 	}
 	c := &quietConn{UDPConn: conn, socket: quietFile(socket, "udp")}
-	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
-	if err != nil {
-		return nil, errors.Join(os.NewSyscallError("epoll_create1", err), c.socket.Close())
+	if c.epoll, err = newWaiter(); err != nil {
+		return nil, errors.Join(err, c.socket.Close())
 	}
-	_ = unix.SetNonblock(epoll, true) // The descriptor is valid.
-	c.epoll = os.NewFile(uintptr(epoll), "epoll")
 	c.raw.socket, _ = c.socket.SyscallConn() // It fails only for a nil file.
-	c.raw.epoll, _ = c.epoll.SyscallConn()
+	c.raw.epoll = c.epoll.raw
 	if err := c.watch(unix.EPOLL_CTL_ADD, unix.EPOLLIN); err != nil {
-		return nil, errors.Join(os.NewSyscallError("epoll_ctl", err), c.Close())
+		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
 }
@@ -80,11 +112,7 @@ func (c *quietConn) unwatched(f func()) {
 }
 
 func (c *quietConn) watch(operation int, events uint32) error {
-	return quietControl(c.raw.epoll, func(epoll int) error {
-		return quietControl(c.raw.socket, func(socket int) error {
-			return unix.EpollCtl(epoll, operation, socket, &unix.EpollEvent{Events: events})
-		})
-	})
+	return quietControl(c.raw.socket, func(socket int) error { return c.epoll.watch(operation, socket, events) })
 }
 
 // SyscallConn returns the access to the socket. Its method Write is not supported: use quietControl and

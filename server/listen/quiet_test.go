@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 )
 
@@ -38,11 +37,15 @@ func pair(t *testing.T) (*quietConn, net.Conn) {
 }
 
 func read(c *quietConn) (string, error) {
-	m := []ipv4.Message{{Buffers: [][]byte{make([]byte, 16)}}}
-	if _, err := ipv4.NewPacketConn(c).ReadBatch(m, 0); err != nil {
+	r := receiver{conn: &c.raw}
+	var payloads [batchMax][16]byte
+	for i := range payloads {
+		r.prepare(i, payloads[i][:])
+	}
+	if _, err := r.read(); err != nil {
 		return "", err
 	}
-	return string(m[0].Buffers[0][:m[0].N]), nil
+	return string(payloads[0][:r.datagram(0).size]), nil
 }
 
 // watchers returns the number of this process's epoll instances that wait for datagrams on the socket of c.

@@ -138,7 +138,7 @@ func (l *Listener) sendRouted(ctx context.Context, out *sendSocket, way routes.W
 	}
 	control, unsent := way.Control(), 0
 	err = out.send(ctx, func(fd int) error {
-		err := unix.Sendmsg(fd, payload, control, to, 0)
+		err := sendMessage(fd, payload, control, to)
 		unsent = unsentOf(fd)
 		return err
 	})
@@ -164,12 +164,6 @@ func (l *Listener) sendRouted(ctx context.Context, out *sendSocket, way routes.W
 		}
 	}
 	return l.hops.note(way.To, l.checkHop(ctx, hop))
-}
-
-// unsentOf returns the number of bytes in the send buffer of a socket.
-func unsentOf(fd int) int {
-	n, _ := unix.IoctlGetInt(fd, unix.SIOCOUTQ) // All IP sockets support it.
-	return n
 }
 
 // nextHop is the next hop of a reply, with its state at the time of the lookup.

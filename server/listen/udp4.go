@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/net/ipv4"
-	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 
 	"port67/server"
@@ -69,25 +67,13 @@ const (
 // batch holds the datagrams of one read call. In a flood, batching lets the reader keep up and drop datagrams
 // by priority, before the kernel has to drop them at random.
 type batch struct {
-	conn interface {
-		ReadBatch(messages []ipv4.Message, flags int) (int, error)
-	}
+	receiver receiver
 	packets  [batchMax]*packet // nil after take
-	messages [batchMax]ipv4.Message
 	pacer    pacer
 	heard    time.Time // the arrival of the last datagram on a served interface in this batch
 }
 
-func newBatch(from *socket) *batch {
-	b := &batch{conn: ipv4.NewPacketConn(from.conn)}
-	if from.addr.Is6() {
-		b.conn = ipv6.NewPacketConn(from.conn)
-	}
-	for i := range b.messages {
-		b.messages[i] = ipv4.Message{Buffers: make([][]byte, 1), OOB: make([]byte, controlMax)}
-	}
-	return b
-}
+func newBatch(from *socket) *batch { return &batch{receiver: receiver{conn: &from.conn.raw}} }
 
 // read waits for datagrams and returns the number received. It first refills the slots that take has emptied
 // with packets from the pool.
@@ -95,10 +81,10 @@ func (b *batch) read(pool *sync.Pool) (int, error) {
 	for i := range b.packets {
 		if b.packets[i] == nil {
 			b.packets[i] = pool.Get().(*packet)
-			b.messages[i].Buffers[0] = b.packets[i].b
 		}
+		b.receiver.prepare(i, b.packets[i].b)
 	}
-	return b.conn.ReadBatch(b.messages[:], 0)
+	return b.receiver.read()
 }
 
 // take removes packet i from the batch and returns it.
@@ -148,8 +134,8 @@ func (l *Listener) dispatch(b *batch, n int, from *socket) {
 	}
 	waiting := l.gate.waiting()
 	b.heard = time.Time{}
-	for i := range b.messages[:n] {
-		if why := describe(b.packets[i], &b.messages[i], &from.overflows); why != "" {
+	for i := range n {
+		if why := describe(b.packets[i], b.receiver.datagram(i), &from.overflows); why != "" {
 			l.opt.Observer.Dropped(why)
 			continue
 		}
@@ -186,25 +172,23 @@ func (p *packet) classify4() {
 }
 
 // describe sets p.in from the received message. It returns the reason to drop p, or "".
-func (l *Listener) describe(p *packet, m *ipv4.Message, overflows *uint32) (drop string) {
-	arrival := l.readControl(m.OOB[:m.NN], overflows)
-	if m.Flags&unix.MSG_TRUNC != 0 {
+func (l *Listener) describe(p *packet, m received, overflows *uint32) (drop string) {
+	arrival := l.readControl(m.control, overflows)
+	if m.truncated {
 		return DropTooLong
 	}
 	t := l.links.now()
 	ingress, ok := t.byIndex[arrival.ifIndex]
-	src, isUDP := m.Addr.(*net.UDPAddr)
 	local := t.local[arrival.dst] || l.holds(arrival.dst)
-	if !ok || !isUDP || !ingress.served && (!ingress.uplink || !local) {
+	if !ok || !ingress.served && (!ingress.uplink || !local) {
 		l.unlisted.note(t, arrival.ifIndex, arrival.dst)
 		return DropNotServed
 	}
 	if !local {
 		arrival.dst = limitedBroadcast() // Some relays send to the broadcast address of our subnet.
 	}
-	from := src.AddrPort()
-	p.in = server.Datagram{Payload: p.b[:m.N], Heard: arrival.at, Ingress: ingress.ingress()}
-	p.in.Ingress.Src = netip.AddrPortFrom(from.Addr().Unmap(), from.Port())
+	p.in = server.Datagram{Payload: p.b[:m.size], Heard: arrival.at, Ingress: ingress.ingress()}
+	p.in.Ingress.Src = m.from
 	p.in.Ingress.Dst = arrival.dst
 	p.in.Ingress.Neighbour = l.senders4.neighbour4(ingress, p.in.Payload)
 	return ""

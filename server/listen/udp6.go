@@ -176,20 +176,18 @@ func (p *packet) classify6() {
 }
 
 // describe6 sets p.in from the received message. It returns the reason to drop p, or "".
-func (l *Listener) describe6(p *packet, m *ipv6.Message, overflows *uint32) (drop string) {
-	arrival := l.readControl(m.OOB[:m.NN], overflows)
-	if m.Flags&unix.MSG_TRUNC != 0 {
+func (l *Listener) describe6(p *packet, m received, overflows *uint32) (drop string) {
+	arrival := l.readControl(m.control, overflows)
+	if m.truncated {
 		return DropTooLong
 	}
 	on, ok := l.links.now().byIndex[arrival.ifIndex]
-	src, isUDP := m.Addr.(*net.UDPAddr)
-	if !ok || !on.served6 || !isUDP {
+	if !ok || !on.served6 {
 		l.unlisted.note(l.links.now(), arrival.ifIndex, arrival.dst)
 		return DropNotServed
 	}
-	from := src.AddrPort()
-	p.in = server.Datagram{Payload: p.b[:m.N], Heard: arrival.at, Ingress: on.ingress()}
-	p.in.Ingress.Src = netip.AddrPortFrom(from.Addr().WithZone(""), from.Port())
+	p.in = server.Datagram{Payload: p.b[:m.size], Heard: arrival.at, Ingress: on.ingress()}
+	p.in.Ingress.Src = m.from
 	p.in.Ingress.Dst = arrival.dst
 	p.in.Ingress.Hardware = l.senders6.hardware(on, p.in.Ingress.Src.Addr())
 	p.in.Ingress.Neighbour = l.senders6.neighbour6(on, p.in.Ingress.Src.Addr())
