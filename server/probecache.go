@@ -204,6 +204,19 @@ func (p *probeCache) mayAsk() bool {
 	return true
 }
 
+// skips reports whether mayAsk would refuse a probe now, and if so counts the probe as skipped.
+func (p *probeCache) skips() bool {
+	now := p.clock.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	trial := p.inPath
+	if trial.Take(now) {
+		return false
+	}
+	p.stats.Skipped++
+	return true
+}
+
 func (p *probeCache) countConflict() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

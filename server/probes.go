@@ -58,6 +58,15 @@ func (s *Server) ProbeStats() ProbeStats {
 	return s.probes.stats
 }
 
+// skipPing drops the brief ping of the decision if the rate limit would refuse it, so that the exchange needs
+// no timer.
+func (s *Server) skipPing(b *buffers4) {
+	probe := &b.decision.Probe
+	if probe.Brief && !probe.Instead && !b.turn.Waits() && s.probes.skips() {
+		*probe = dhcp4.Probe{}
+	}
+}
+
 // probe4 probes the address of the decision, and decides again if a device answers. It returns an outcome if
 // the exchange ends here. A node that cannot probe still makes the offer, because the client checks the
 // address too (RFC 2131 §4.4.1).

@@ -84,6 +84,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if decision.Silence != 0 {
 		return decision.Silence, nil
 	}
+	s.skipPing(b)
 	waiting, cancel := s.bounded(ctx, decision.Waits())
 	defer cancel()
 	if b.turn.Waits() {

@@ -101,12 +101,7 @@ func (c *chooser) knows(a netip.Addr) bool {
 	if !unicast(c.query.CIAddr) || a == c.query.CIAddr {
 		return false
 	}
-	s, ok := c.Config.SubnetOf(a)
-	if !ok {
-		return true
-	}
-	_, reserved := s.ReservationAt(a)
-	return !reserved
+	return !c.isReserved(a)
 }
 
 // bootServed reports whether the link serves this BOOTP client, through a reservation or a pool.
