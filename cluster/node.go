@@ -297,6 +297,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	n.port = trust.NewPort(n.certificates.identity, listener, n.admit)
 	n.openJournal(historyMax)
 	n.addParts()
+	n.proposer.behind = o.Behind
 	callers := n.inbox.Listen(n.port.Raft())
 	network := transport.NewNetwork(callers, n.mesh.DialRaft, n.fence.Opened(), n.members, logger)
 	n.raft.transport = transport.New(network, n.guards())

@@ -114,6 +114,8 @@ type Options struct {
 	OnLoad func(from storage.NodeID, l Load)
 	// Busy reports whether the cluster is short of processor time; nil: never. It must not block.
 	Busy func() bool
+	// Behind reports whether messages of clients wait for this node's processor; nil: never. It must not block.
+	Behind func() bool
 	// Condition returns the findings about this node's way to its clients; nil: none. It must not block.
 	Condition func() condition.Member
 	// ServedElsewhere reports whether clients have evidently got new leases from another member since this node

@@ -64,7 +64,7 @@ func (p *proposal) take() bool { return p.state.CompareAndSwap(waiting, taken) }
 func (p *proposal) giveBack() { p.state.CompareAndSwap(taken, waiting) }
 
 // proposer appends commands to the log: through this node's Raft instance while this node leads, and
-// otherwise through the leader. All fields except the queues are set by newProposer and constant.
+// otherwise through the leader. All fields except the queues are constant.
 type proposer struct {
 	self        storage.NodeID
 	raft        *raftNode
@@ -76,6 +76,7 @@ type proposer struct {
 	observer    Observer
 	gauge       *health.CommitGauge
 	serving     func() bool     // a node that does not serve proposes nothing
+	behind      func() bool     // Options.Behind
 	done        <-chan struct{} // closed when queue is no longer read
 	extendAfter time.Duration   // the time for which extensions are collected
 
@@ -225,18 +226,23 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 // Each entry costs every node a sync and some processor time, whatever it contains. When many clients are
 // waiting, fewer and larger entries serve them sooner, so entries start entryEvery apart. The size of the
 // last entry indicates how many clients are waiting: below crowd commands, the interval is proportionally
-// shorter.
+// shorter. While messages wait for the processor, an earlier entry would only take the processor from them,
+// so entries start up to entryEveryBehind apart.
 const (
-	entryEvery = 2 * time.Millisecond
-	crowd      = 16
+	entryEvery       = 2 * time.Millisecond
+	entryEveryBehind = 8 * time.Millisecond
+	crowd            = 16
 )
 
 // waitNextEntry waits until the next entry may start. The previous entry started at last, and contained the
 // given number of commands.
-func waitNextEntry(ctx context.Context, last time.Time, commands int) {
+func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands int) {
 	pause := entryEvery*time.Duration(min(commands, crowd))/crowd - time.Since(last)
 	if pause > 0 {
 		wallclock.Sleep(ctx, pause)
+	}
+	for pr.behind != nil && pr.behind() && time.Since(last) < entryEveryBehind && ctx.Err() == nil {
+		wallclock.Sleep(ctx, entryEvery)
 	}
 }
 
@@ -255,12 +261,12 @@ func (pr *proposer) run(ctx context.Context) error {
 		case leader.ready && pr.serving():
 			begun := time.Now()
 			again = pr.commit(ctx, batch)
-			waitNextEntry(ctx, begun, len(batch))
+			pr.waitNextEntry(ctx, begun, len(batch))
 		case leader.id != "" && leader.id != pr.self:
 			begun := time.Now()
 			pr.beginForward(ctx, batch, leader)
 			again = nil
-			waitNextEntry(ctx, begun, len(batch))
+			pr.waitNextEntry(ctx, begun, len(batch))
 		default:
 			pr.gauge.Sent(time.Now())
 			again = giveBack(batch)

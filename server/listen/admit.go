@@ -288,6 +288,9 @@ func (l *Listener) begin(ctx context.Context, p *packet) {
 	}
 }
 
+// Behind reports whether more datagrams wait for the processor than one read returns.
+func (l *Listener) Behind() bool { return l.gate.waiting() > batchMax }
+
 // Rest implements server.Turns.
 func (l *Listener) Rest() {
 	if p := l.gate.rest(); p != nil {

@@ -234,6 +234,9 @@ func (l *Link) Rest() { <-l.turn }
 // Resume implements server.Turns.
 func (l *Link) Resume(bool) { l.turn <- struct{}{} }
 
+// Behind returns false, because the virtual link costs no processor time worth saving.
+func (*Link) Behind() bool { return false }
+
 // Stuck returns nil, because the virtual link has no socket.
 func (*Link) Stuck() error { return nil }
 

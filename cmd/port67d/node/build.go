@@ -160,6 +160,7 @@ func (n *Node) openCluster() (*cluster.Node, error) {
 		Report:       n.report,
 	}
 	options = n.wires.Callbacks(options)
+	options.Behind = func() bool { return n.listener.Behind() }
 	options = n.host.Cluster(options)
 	return cluster.Open(options)
 }

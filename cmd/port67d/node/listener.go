@@ -29,6 +29,7 @@ type ClientListener interface {
 	Run(context.Context) error
 	Close()
 	Stuck() error
+	Behind() bool
 
 	Served() []dhcp.Ingress
 	Attached() []dhcp.Ingress
