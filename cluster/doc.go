@@ -40,6 +40,7 @@
 //	fence.go          startupCheck: checks whether this node has lost data
 //	rejoin.go         rejoiner: makes a node that has lost data a new member
 //	halves.go         the take-over by half of the voters; one of two voters that stops
+//	tickets.go        the ticket for an automatic take-over; bids.go: the bids for it
 //	old.go            the search for nodes that this cluster has continued without
 //	restart.go        restarts: checks installed programs, and restarts one node at a time
 //	status.go         the cluster as this node sees it, and its lease history

@@ -24,13 +24,20 @@ import (
 // both halves while both run.
 func (n *Node) TakeOver(ctx context.Context, request redundancy.TakeOverRequest,
 ) (redundancy.TakeOverResult, error) {
-	result, err := n.taker.TakeOver(ctx, request)
+	result, err := n.tickets.takeOverByHand(ctx, request)
 	if err == nil && !request.ValidateOnly && n.Barrier(ctx) == nil &&
 		n.drainCause(n.id) == storage.DrainForRemoval {
 		// The operator has chosen this node since. After an error, the status shows it as drained.
 		_ = n.drainFor(ctx, storage.DrainByOperator, n.id, false)
 	}
 	return result, err
+}
+
+// takeOverStatus returns what the other members learn about this node's take-overs and its arbiter.
+func (n *Node) takeOverStatus() *peerv1.Standing {
+	s := n.taker.TakeOverStatus()
+	s.Arbiter = n.tickets.report()
+	return s
 }
 
 // abstain gives up this node's vote if it is one of two voters, so that the other keeps a quorum when this
@@ -81,7 +88,7 @@ func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv
 			storage.ErrRefused, n.info.Name))
 	}
 	n.memberChanges.abstained.Store(id, time.Now())
-	err := n.taker.Release(ctx, id)
+	err := n.tickets.without(ctx, func() error { return n.taker.Release(ctx, id) })
 	if err == nil {
 		n.logger.Info("the other node stops, so this node is the only voter until it is back",
 			"peer", n.members.Name(id))

@@ -182,7 +182,7 @@ func (l *leaderLoop) round(ctx context.Context) {
 	l.updateRecords(ctx)
 	cluster, at := n.memberChanges.clusterView(l.listening), now.Sub(l.began).Milliseconds()
 	for _, id := range cluster.LeavingRaft() {
-		_ = waitFuture(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueMax))
+		_ = n.memberChanges.removeServer(ctx, id)
 	}
 	l.promote(ctx, cluster, at)
 	n.data.space.setShort(cluster.MostDisksLow())

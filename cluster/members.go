@@ -226,6 +226,7 @@ type memberChanges struct {
 	certificates *certificates
 	resigner     *resigner
 	taker        *takeover.Taker
+	tickets      *tickets
 	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
 	replacing sync.Mutex
 	// abstained maps the ID of a node that has given up its vote to the time at which it last did.
@@ -289,6 +290,11 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		}
 		return errNotLeader
 	}
+	return c.tickets.without(ctx, func() error { return c.removeOther(ctx, id) })
+}
+
+// removeOther removes a member other than this node, whose removal is allowed.
+func (c *memberChanges) removeOther(ctx context.Context, id storage.NodeID) error {
 	silent := time.Since(c.health.Peer(id).LastContact) >= c.timing.ContactTimeout
 	sought := silent && c.taker.Without(id) && !c.taker.Claim().GetYielded() &&
 		c.replica.level() >= feature.TakeOverRecovery
@@ -320,6 +326,13 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		err = fmt.Errorf("%w: node %s: %s", storage.ErrRefused, id, r.Detail)
 	}
 	return err
+}
+
+// removeServer removes a member from Raft's configuration.
+func (c *memberChanges) removeServer(ctx context.Context, id storage.NodeID) error {
+	return c.tickets.without(ctx, func() error {
+		return waitFuture(ctx, c.raft.RemoveServer(raft.ServerID(id), 0, enqueueMax))
+	})
 }
 
 // leadershipMoved reports whether a membership change must be retried on the next leader. It is safe to make

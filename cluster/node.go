@@ -91,6 +91,7 @@ type Node struct {
 	resigner      *resigner
 	memberChanges *memberChanges
 	taker         *takeover.Taker
+	tickets       *tickets
 
 	former *splitbrain.Watch // looks for nodes that this cluster has continued without
 }
@@ -246,7 +247,7 @@ func (n *Node) addParts() {
 	n.memberChanges = &memberChanges{
 		localNode: n.localNode, raft: n.raft, replica: n.replica, clusterClock: n.clusterClock, members: n.members,
 		health: n.health, space: n.data.space, peers: n.peers, proposer: n.proposer, certificates: n.certificates,
-		resigner: n.resigner, taker: n.taker,
+		resigner: n.resigner, taker: n.taker, tickets: n.tickets,
 	}
 	n.reporter = &reporter{
 		localNode: n.localNode, data: n.data, raft: n.raft, replica: n.replica, clusterClock: n.clusterClock,
@@ -296,6 +297,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	}
 	n.port = trust.NewPort(n.certificates.identity, listener, n.admit)
 	n.openJournal(historyMax)
+	n.tickets = newTickets(n, o.Arbiter)
 	n.addParts()
 	n.proposer.behind = o.Behind
 	callers := n.inbox.Listen(n.port.Raft())
@@ -309,7 +311,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 		return fmt.Errorf("data folder %s: %w", n.data.folder.Dir(), err)
 	}
 	n.replica.start()
-	n.mesh.Publish(n.taker.TakeOverStatus())
+	n.mesh.Publish(n.takeOverStatus())
 	n.data.snapshotter = &snapshotter{
 		self: n.id, raft: n.raft, store: n.data.store, snapshots: n.data.snapshots, replica: n.replica,
 		space: n.data.space, limits: o.LogLimits.withDefaults(), folder: n.data.folder.Dir(), logger: n.logger,
@@ -349,7 +351,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.completeRemovals, n.rejoiner.run, n.data.watch, n.states.watch,
 		n.resigner.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
-		n.keepNoQuorumCopy, n.freeAddresses, n.passCalls, n.resigner.absence.Run, n.awaitFatal,
+		n.keepNoQuorumCopy, n.freeAddresses, n.passCalls, n.resigner.absence.Run, n.tickets.run, n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

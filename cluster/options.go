@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"port67/cluster/arbiter"
 	"port67/cluster/clustertime"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
@@ -123,6 +124,8 @@ type Options struct {
 	ServedElsewhere func() bool
 	// Answered returns the number of leases that this process has granted or renewed; nil: none.
 	Answered func() uint64
+	// Arbiter decides which of two nodes takes over by itself; nil: none does.
+	Arbiter arbiter.Arbiter
 	// Observer receives measurements. It may be nil.
 	Observer Observer
 	// HistoryMax is the maximum size of the node's lease history in bytes; 0 turns the history off.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -277,7 +276,7 @@ func (c *memberChanges) replaceMember(ctx context.Context, old, next storage.Nod
 	if err := c.checkRemoval(old.ID); err != nil { // Another voter may have failed meanwhile.
 		return err
 	}
-	if err := waitFuture(ctx, c.raft.RemoveServer(raft.ServerID(old.ID), 0, enqueueMax)); err != nil {
+	if err := c.removeServer(ctx, old.ID); err != nil {
 		if leadershipMoved(err) {
 			return errNotLeader
 		}

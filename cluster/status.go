@@ -80,6 +80,7 @@ func (n *Node) Status() membership.Status {
 		}
 		s.Members = append(s.Members, m)
 	}
+	s.Arbiter = n.tickets.outlook(&s)
 	s.LossesBearable = -1
 	if alive > len(voters)/2 { // Nothing is lost while a majority can be reached.
 		s.LossesBearable = redundancy.SiteOf(s.Members).Tolerance()

@@ -219,7 +219,7 @@ func newMesh(n *Node) *mesh.Mesh {
 // facts returns what this node knows about the leader and the members without calling them.
 func (n *Node) facts() mesh.Local {
 	l := mesh.Local{Nodes: n.members.All(), Writing: n.data.store.Stuck(),
-		TakeOverStatus: n.taker.TakeOverStatus()}
+		TakeOverStatus: n.takeOverStatus()}
 	l.Leader, l.Term, l.Busy = n.Leader(), n.raft.CurrentTerm(), n.peers.busy()
 	l.Absence = n.resigner.absence.Absence()
 	if l.Absence.Ended && l.Absence.Term == l.Term {

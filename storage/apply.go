@@ -146,6 +146,8 @@ func (s *State) dispatch(c Command) Result {
 		return s.setConfig(c)
 	case NoteFile:
 		return s.noteFile(c)
+	case SetTicket:
+		return s.setTicket(c)
 	case DeleteLease:
 		return s.deleteLease(c)
 	case ReleaseLease:

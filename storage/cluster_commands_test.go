@@ -195,6 +195,7 @@ func TestSetConfig_P16_NeedsItsLevel(t *testing.T) {
 func everyKind() []Command {
 	return []Command{
 		Offer{}, Bind{}, Extend{}, Release{}, Decline{}, Tick{}, SetConfig{}, DeleteLease{}, ReleaseLease{},
+		SetTicket{},
 		TakeLease{}, ClearDeclined{}, AdvanceTime{}, EndRecovery{}, BeginRecovery{}, ForgetOldMembers{}, EndWaits{}, NoteFile{}, SetBuckets{}, Found{}, PutNode{}, RemoveNode{}, DrainNode{},
 		AddToken{}, UseToken{}, SetLevel{}, Checkpoint{}, ReplaceNode{}, PutAccount{}, DeleteAccount{},
 		AddAPIToken{}, RevokeAPIToken{}, Audited{Command: Tick{}},

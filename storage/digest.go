@@ -161,6 +161,7 @@ func (s *State) appendSettled(b []byte) []byte {
 	}
 	b = s.calendar.Append(b)
 	b = s.recovery.caution.append(b)
+	b = s.arbitration.append(b)
 	b = s.lastFiles.append(b)
 	return s.identity.second.append(s.recovery.predecessor.append(b))
 }

@@ -111,6 +111,7 @@ var commandLevels = []levelRow{
 
 	kind[ConfirmRestore](feature.CautiousRestore, "the confirmation of a restore"),
 
+	kind[SetTicket](feature.Tickets, "an arbiter"),
 	kind[NoteFile](feature.LastFiles, "the last file of an account"),
 }
 

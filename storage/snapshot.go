@@ -42,6 +42,7 @@ const (
 	predecessorSection = "predecessor" // the cluster from which this one was restored
 	cautionSection     = "caution"     // the precautions of a restore
 	authoritySection   = "authority"   // the second authority, during a replacement
+	ticketSection      = "ticket"      // the ticket for an automatic take-over
 	endedSection       = "ended"       // the addresses that wait after a reservation without a quorum
 	diffsSection       = "diffs"       // the old and new values of the audit records
 
@@ -83,9 +84,10 @@ func (s *State) Freeze() Frozen {
 	return Frozen{
 		settled: State{
 			identity: s.identity, level: s.level, revision: s.revision, text: s.text,
-			history:  s.history, // never changed in place
-			replaced: s.replaced,
-			recovery: s.recovery, dated: s.dated, sources: s.sources, ended: s.ended,
+			history:     s.history, // never changed in place
+			replaced:    s.replaced,
+			arbitration: s.arbitration,
+			recovery:    s.recovery, dated: s.dated, sources: s.sources, ended: s.ended,
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses, calendar: s.calendar,
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 			lastFiles: s.lastFiles,
@@ -140,6 +142,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if b := appendEnded(nil, f.settled.ended); len(b) > 0 {
 		w.section(endedSection, b)
+	}
+	if b := f.settled.arbitration.append(nil); len(b) > 0 {
+		w.section(ticketSection, b)
 	}
 	if b := f.settled.calendar.Append(nil); len(b) > 0 {
 		w.section(calendarSection, b)
@@ -330,6 +335,8 @@ func (r *restorer) take(name string, payload []byte) error {
 		r.state.identity.second = secondAuthority{p.octets(), p.octets()}
 	case name == endedSection && r.settled == len(settled):
 		r.state.ended = p.ended()
+	case name == ticketSection && r.settled == len(settled):
+		r.state.arbitration = parseArbitration(&p)
 	case name == calendarSection && r.settled == len(settled):
 		r.state.calendar = lease.ParseCalendar(p.varint)
 	case name == diffsSection && r.settled == len(settled):
@@ -340,6 +347,7 @@ func (r *restorer) take(name string, payload []byte) error {
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
 	case slices.Contains([]string{
+		ticketSection,
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
 		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, diffsSection,
 		cautionSection, filesSection, endSection,

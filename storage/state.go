@@ -104,6 +104,8 @@ type State struct {
 	// calendar holds the dates of past instants (level 7).
 	calendar *lease.Calendar
 	recovery recovery
+	// arbitration holds the ticket for an automatic take-over (level 11).
+	arbitration arbitration
 	// lastFiles holds the last file of each account (level 11).
 	lastFiles lastFiles
 

@@ -67,6 +67,7 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 	case *raftlogv1.Command_SetConfig, *raftlogv1.Command_DeleteLease, *raftlogv1.Command_ReleaseLease,
 		*raftlogv1.Command_TakeLease, *raftlogv1.Command_ClearDeclined, *raftlogv1.Command_AdvanceTime,
 		*raftlogv1.Command_EndRecovery, *raftlogv1.Command_BeginRecovery, *raftlogv1.Command_ForgetOldMembers,
+		*raftlogv1.Command_SetTicket,
 		*raftlogv1.Command_EndWaits, *raftlogv1.Command_ConfirmRestore, *raftlogv1.Command_NoteFile:
 		return d.operatorCommand(m)
 	case *raftlogv1.Command_SetBuckets:
@@ -138,6 +139,10 @@ func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 	switch k := m.Kind.(type) {
 	case *raftlogv1.Command_SetConfig:
 		return d.setConfig(k.SetConfig)
+	case *raftlogv1.Command_SetTicket:
+		d.check("SetTicket", k.SetTicket)
+		tookOver := storage.TakeOver{Node: storage.NodeID(k.SetTicket.GetTookOver()), Wall: k.SetTicket.GetWall()}
+		return storage.SetTicket{Ticket: string(k.SetTicket.GetTicket()), TookOver: tookOver}
 	case *raftlogv1.Command_NoteFile:
 		d.check("NoteFile", k.NoteFile)
 		return storage.NoteFile{Author: string(k.NoteFile.GetAuthor()), Revision: k.NoteFile.GetRevision()}

@@ -18,6 +18,7 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 		e.clientCommand(m, c)
 	case storage.DeleteLease, storage.ReleaseLease, storage.TakeLease, storage.ClearDeclined,
 		storage.AdvanceTime, storage.EndRecovery, storage.SetConfig, storage.BeginRecovery,
+		storage.SetTicket,
 		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore, storage.NoteFile:
 		e.operatorCommand(m, c)
 	default:
@@ -81,6 +82,10 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 	switch c := c.(type) {
 	case storage.SetConfig:
 		m.Kind = &raftlogv1.Command_SetConfig{SetConfig: e.setConfig(c)}
+	case storage.SetTicket:
+		m.Kind = &raftlogv1.Command_SetTicket{SetTicket: &raftlogv1.SetTicket{
+			Ticket: []byte(c.Ticket), TookOver: []byte(c.TookOver.Node), Wall: c.TookOver.Wall,
+		}}
 	case storage.NoteFile:
 		m.Kind = &raftlogv1.Command_NoteFile{NoteFile: &raftlogv1.NoteFile{
 			Author: []byte(c.Author), Revision: c.Revision,

@@ -504,6 +504,7 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 		one(t+40, storage.BeginRecovery{Term: 8, Since: t + 35, Wall: 1_800_000_600}),
 		one(t+50, storage.PutNode{Node: level11}, storage.SetLevel{Level: 11}),
 		one(t+51, storage.ConfirmRestore{Credentials: true}, storage.ConfirmRestore{Labels: true}),
+		one(t+51, storage.SetTicket{Ticket: "5eed", TookOver: storage.TakeOver{Node: n1.ID, Wall: 1_800_000_000}}),
 		one(t+51, storage.NoteFile{Author: "job", Revision: 3}),
 	}
 }

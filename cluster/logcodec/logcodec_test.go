@@ -39,6 +39,7 @@ func kinds() []storage.Command {
 		storage.LeadZones{}, storage.NoteRecords{}, storage.PutZoneKey{}, storage.DeleteZoneKey{}, storage.RetryNames{},
 		storage.ChangeReservations{}, storage.Conclude{}, storage.ChangeAuthority{},
 		storage.NoteReceivers{}, storage.PutReceiverKey{}, storage.DeleteReceiverKey{}, storage.ResumeReceiver{},
+		storage.SetTicket{},
 		storage.NoteSource{}, storage.PauseSource{}, storage.PutSourceKey{}, storage.NoteFile{},
 	}
 }

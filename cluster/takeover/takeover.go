@@ -112,7 +112,21 @@ type arming struct {
 	// soon have a majority without the survivors, so any change ends the take-over.
 	configuration string
 	until         time.Time
+	terms         Terms
 }
+
+// Terms are the conditions that an arbiter adds to a take-over. The zero value adds none.
+type Terms struct {
+	// Automatic is true if no person has asked. Such a take-over is refused if it would begin a recovery.
+	Automatic bool
+	// Holds reports whether the take-over may begin and go on; nil: always.
+	Holds func() bool
+	// Doubt is a reason to begin a recovery, and Lasting is as in a claim.
+	Doubt   string
+	Lasting bool
+}
+
+func (t Terms) hold() bool { return t.Holds == nil || t.Holds() }
 
 // New returns a Taker with the content that Save has last received.
 func New(o Options, saved []byte) (*Taker, error) {
@@ -129,7 +143,8 @@ func New(o Options, saved []byte) (*Taker, error) {
 // standsFor reports whether this node counts an absent voter as present now.
 func (t *Taker) standsFor(id storage.NodeID) bool {
 	a := t.armed.Load()
-	return a != nil && a.standIn == id && time.Now().Before(a.until) && a.configuration == t.o.Configuration()
+	return a != nil && a.standIn == id && time.Now().Before(a.until) &&
+		a.configuration == t.o.Configuration() && a.terms.hold()
 }
 
 // running reports whether this node counts any absent voter as present now.
@@ -214,11 +229,14 @@ func (t *Taker) hasSign() bool {
 
 // TakeOver makes the running members continue without the absent members. Every running member must see the
 // same voters and the same absent members.
-func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest,
+func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest, terms Terms,
 ) (redundancy.TakeOverResult, error) {
 	site, plan, request, err := t.plan(ctx)
 	if err == nil {
-		err = t.askAll(ctx, site, plan, request, true)
+		err = t.addTerms(request.GetClaim(), terms)
+	}
+	if err == nil {
+		err = t.askAll(ctx, site, plan, request, terms, true)
 	}
 	if err != nil {
 		return redundancy.TakeOverResult{}, err
@@ -232,7 +250,7 @@ func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest,
 	if asked.ValidateOnly {
 		return out, nil
 	}
-	if err := t.askAll(ctx, site, plan, request, false); err != nil {
+	if err := t.askAll(ctx, site, plan, request, terms, false); err != nil {
 		return redundancy.TakeOverResult{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, armedFor)
@@ -245,6 +263,27 @@ func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest,
 	}
 	return out, nil
 }
+
+// addTerms adds terms to a new claim, or returns why they forbid the take-over.
+func (t *Taker) addTerms(claim *peerv1.TakeOverClaim, terms Terms) error {
+	if terms.Automatic { // A ticket proves that the other node has not served alone, whatever clients suggest.
+		claimant, _ := t.claimant()
+		claim.Doubt = t.o.Doubt(claimant != "")
+	}
+	claim.Automatic = terms.Automatic
+	claim.Doubt = cmp.Or(terms.Doubt, claim.GetDoubt())
+	claim.Lasting = claim.GetLasting() || terms.Lasting
+	switch {
+	case !terms.hold():
+		return fmt.Errorf("%w: the ticket has changed or run out, or this node is leaving", storage.ErrRefused)
+	case terms.Automatic && claim.GetDoubt() != "":
+		return fmt.Errorf("%w: %s", storage.ErrRefused, claim.GetDoubt())
+	}
+	return nil
+}
+
+// Committed returns the index up to which the log was committed when this node last saved its record.
+func (t *Taker) Committed() uint64 { return t.record.Load().GetCommitted() }
 
 // Release takes the vote from the other of two voters at its own request. This node must be the leader. The
 // claim covers the case that the other node never learns of the change, and takes over later.
@@ -271,7 +310,7 @@ func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
 
 // askAll sends a request to the running members. The first round adds their claims to that of the request.
 func (t *Taker) askAll(ctx context.Context, site *redundancy.Site, plan redundancy.TakeOver,
-	request *peerv1.TakeOverRequest, validateOnly bool,
+	request *peerv1.TakeOverRequest, terms Terms, validateOnly bool,
 ) (err error) {
 	request.ValidateOnly = validateOnly
 	for i := range site.Members {
@@ -279,7 +318,7 @@ func (t *Taker) askAll(ctx context.Context, site *redundancy.Site, plan redundan
 		switch n := &site.Members[i].Node; {
 		case plan.Absent.Has(i):
 		case n.ID == t.o.Self:
-			theirs, err = t.Join(ctx, request)
+			theirs, err = t.join(ctx, request, terms)
 		default:
 			if theirs, err = t.o.Ask(ctx, n.ID, request); err != nil {
 				err = fmt.Errorf("%w: node %s does not agree: %s", storage.ErrRefused, n.Name, err.Error())
@@ -306,6 +345,11 @@ func (t *Taker) askAll(ctx context.Context, site *redundancy.Site, plan redundan
 // Join makes this node take part in a take-over, if it sees the cluster as the caller does. The claim is on
 // the disk before the node stands in for anybody.
 func (t *Taker) Join(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error) {
+	return t.join(ctx, in, Terms{})
+}
+
+func (t *Taker) join(ctx context.Context, in *peerv1.TakeOverRequest, terms Terms,
+) (*peerv1.TakeOverClaim, error) {
 	configuration := t.o.Configuration()
 	site, plan, own, err := t.plan(ctx)
 	switch {
@@ -323,7 +367,7 @@ func (t *Taker) Join(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.T
 	if err := t.change(func(r *peerv1.TakeOverRecord) { r.Claim = proto.CloneOf(in.GetClaim()) }); err != nil {
 		return nil, err
 	}
-	t.armed.Store(&arming{plan.StandIn, configuration, time.Now().Add(armedFor)})
+	t.armed.Store(&arming{plan.StandIn, configuration, time.Now().Add(armedFor), terms})
 	t.o.Recheck()
 	t.o.Open()
 	select {
@@ -332,6 +376,7 @@ func (t *Taker) Join(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.T
 	}
 	t.o.Logger.Warn("taking over: this half of the voters continues alone",
 		"absent", humanize.List(site.Names(plan.Absent), "and"), "pools_closed_because", in.GetClaim().GetDoubt(),
+		"automatic", terms.Automatic,
 		"remedy", "never take over on the absent nodes as well; they join again when they are back")
 	return own.GetClaim(), nil
 }

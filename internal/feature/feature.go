@@ -205,4 +205,6 @@ const (
 	// ImportEvents records an event for an imported lease that is running, and new or extended. It adds the
 	// kind import to the events of a receiver.
 	ImportEvents = 11
+	// Tickets lets one of two nodes take over by itself, if an arbiter decides.
+	Tickets = 11
 )

@@ -57,6 +57,8 @@ type Status struct {
 	ServedWithoutQuorum int
 	// Doubt is the reason why a take-over by this node would begin a recovery, or be refused; empty: none.
 	Doubt string
+	// Arbiter says whether a node can take over by itself.
+	Arbiter Arbiter
 	// Yields is true if there are two voters, and each gives up its vote when it stops cleanly.
 	Yields bool
 	// CommitTime is the usual time from a proposal of this node to its result; 0: unknown.

@@ -18,6 +18,7 @@ var harmless = []struct{ why, names string }{
 	{"it releases credentials and boot scripts, on which no address depends", "ConfirmRestore"},
 	{"a record's options only go into the reply", "ChangeReservations.Changes.Record.Options"},
 	{"its extras only go into the reply, or back to a program", "ChangeReservations.Changes.Record.Extras"},
+	{"a ticket only decides about a take-over, and test/stories plays arbiters on real nodes", "SetTicket"},
 	{"only a take-over commits it, and test/stories plays take-overs on real nodes", "BeginRecovery"},
 	{"it only decides what ends a drain, which test/stories plays on real nodes", "DrainNode.Cause"},
 	{"the leader acts on it with forced deletions, which test/stories plays", "setting:identity.old-device-gone"},

@@ -196,7 +196,7 @@ func (x ReportRequest_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ReportRequest_Kind.Descriptor instead.
 func (ReportRequest_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51, 0}
 }
 
 type MeetRequest struct {
@@ -1534,6 +1534,7 @@ type Standing struct {
 	Halted        bool                   `protobuf:"varint,4,opt,name=halted,proto3" json:"halted,omitempty"`             // it serves no clients until an operator acts
 	Dismissed     uint64                 `protobuf:"fixed64,5,opt,name=dismissed,proto3" json:"dismissed,omitempty"`      // the ID of a claim that comes from a copy of a member; the copy must stop
 	Copy          bool                   `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`                 // it has stopped as such a copy
+	Arbiter       *ArbiterCheck          `protobuf:"bytes,7,opt,name=arbiter,proto3" json:"arbiter,omitempty"`            // absent if its node file names no arbiter
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1610,6 +1611,98 @@ func (x *Standing) GetCopy() bool {
 	return false
 }
 
+func (x *Standing) GetArbiter() *ArbiterCheck {
+	if x != nil {
+		return x.Arbiter
+	}
+	return nil
+}
+
+// ArbiterCheck is an arbitration.Report.
+type ArbiterCheck struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Checked       bool                   `protobuf:"varint,1,opt,name=checked,proto3" json:"checked,omitempty"`
+	Ticket        string                 `protobuf:"bytes,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Stored        []byte                 `protobuf:"bytes,3,opt,name=stored,proto3" json:"stored,omitempty"`
+	Fault         uint32                 `protobuf:"varint,4,opt,name=fault,proto3" json:"fault,omitempty"`
+	Detail        []byte                 `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
+	AgeMillis     int64                  `protobuf:"varint,6,opt,name=age_millis,json=ageMillis,proto3" json:"age_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArbiterCheck) Reset() {
+	*x = ArbiterCheck{}
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArbiterCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArbiterCheck) ProtoMessage() {}
+
+func (x *ArbiterCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArbiterCheck.ProtoReflect.Descriptor instead.
+func (*ArbiterCheck) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ArbiterCheck) GetChecked() bool {
+	if x != nil {
+		return x.Checked
+	}
+	return false
+}
+
+func (x *ArbiterCheck) GetTicket() string {
+	if x != nil {
+		return x.Ticket
+	}
+	return ""
+}
+
+func (x *ArbiterCheck) GetStored() []byte {
+	if x != nil {
+		return x.Stored
+	}
+	return nil
+}
+
+func (x *ArbiterCheck) GetFault() uint32 {
+	if x != nil {
+		return x.Fault
+	}
+	return 0
+}
+
+func (x *ArbiterCheck) GetDetail() []byte {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
+func (x *ArbiterCheck) GetAgeMillis() int64 {
+	if x != nil {
+		return x.AgeMillis
+	}
+	return 0
+}
+
 // TakeOverClaim says that some voters have continued the cluster without the others.
 type TakeOverClaim struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1625,13 +1718,14 @@ type TakeOverClaim struct {
 	// lasting is true if a claim or the operator says that the absent members may have served alone. If they know
 	// nothing of that, their disks may be old, so their return does not end the recovery.
 	Lasting       bool `protobuf:"varint,10,opt,name=lasting,proto3" json:"lasting,omitempty"`
+	Automatic     bool `protobuf:"varint,11,opt,name=automatic,proto3" json:"automatic,omitempty"` // the survivor has won the ticket of an arbiter, and no person has asked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TakeOverClaim) Reset() {
 	*x = TakeOverClaim{}
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1643,7 +1737,7 @@ func (x *TakeOverClaim) String() string {
 func (*TakeOverClaim) ProtoMessage() {}
 
 func (x *TakeOverClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1656,7 +1750,7 @@ func (x *TakeOverClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverClaim.ProtoReflect.Descriptor instead.
 func (*TakeOverClaim) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TakeOverClaim) GetAbsent() []string {
@@ -1729,6 +1823,13 @@ func (x *TakeOverClaim) GetLasting() bool {
 	return false
 }
 
+func (x *TakeOverClaim) GetAutomatic() bool {
+	if x != nil {
+		return x.Automatic
+	}
+	return false
+}
+
 type TakeOverRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Voters        []string               `protobuf:"bytes,1,rep,name=voters,proto3" json:"voters,omitempty"` // according to the caller, sorted
@@ -1740,7 +1841,7 @@ type TakeOverRequest struct {
 
 func (x *TakeOverRequest) Reset() {
 	*x = TakeOverRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +1853,7 @@ func (x *TakeOverRequest) String() string {
 func (*TakeOverRequest) ProtoMessage() {}
 
 func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +1866,7 @@ func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
 func (*TakeOverRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TakeOverRequest) GetVoters() []string {
@@ -1799,7 +1900,7 @@ type SourcesRequest struct {
 
 func (x *SourcesRequest) Reset() {
 	*x = SourcesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1811,7 +1912,7 @@ func (x *SourcesRequest) String() string {
 func (*SourcesRequest) ProtoMessage() {}
 
 func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1824,7 +1925,7 @@ func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
 func (*SourcesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SourcesRequest) GetNode() string {
@@ -1850,7 +1951,7 @@ type SourcesReply struct {
 
 func (x *SourcesReply) Reset() {
 	*x = SourcesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1862,7 +1963,7 @@ func (x *SourcesReply) String() string {
 func (*SourcesReply) ProtoMessage() {}
 
 func (x *SourcesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1875,7 +1976,7 @@ func (x *SourcesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesReply.ProtoReflect.Descriptor instead.
 func (*SourcesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SourcesReply) GetReport() []byte {
@@ -1901,7 +2002,7 @@ type TakeOverRecord struct {
 
 func (x *TakeOverRecord) Reset() {
 	*x = TakeOverRecord{}
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +2014,7 @@ func (x *TakeOverRecord) String() string {
 func (*TakeOverRecord) ProtoMessage() {}
 
 func (x *TakeOverRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2027,7 @@ func (x *TakeOverRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRecord.ProtoReflect.Descriptor instead.
 func (*TakeOverRecord) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TakeOverRecord) GetCommitted() uint64 {
@@ -1980,7 +2081,7 @@ type PrepareRequest struct {
 
 func (x *PrepareRequest) Reset() {
 	*x = PrepareRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2093,7 @@ func (x *PrepareRequest) String() string {
 func (*PrepareRequest) ProtoMessage() {}
 
 func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2106,7 @@ func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PrepareRequest) GetCommand() []byte {
@@ -2023,7 +2124,7 @@ type PrepareReply struct {
 
 func (x *PrepareReply) Reset() {
 	*x = PrepareReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2136,7 @@ func (x *PrepareReply) String() string {
 func (*PrepareReply) ProtoMessage() {}
 
 func (x *PrepareReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2149,7 @@ func (x *PrepareReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareReply.ProtoReflect.Descriptor instead.
 func (*PrepareReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 type ForwardRequest struct {
@@ -2060,7 +2161,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2173,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2186,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ForwardRequest) GetCommands() [][]byte {
@@ -2104,7 +2205,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2116,7 +2217,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,7 +2230,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ForwardReply) GetResults() []*ForwardedResult {
@@ -2151,7 +2252,7 @@ type ForwardedResult struct {
 
 func (x *ForwardedResult) Reset() {
 	*x = ForwardedResult{}
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2163,7 +2264,7 @@ func (x *ForwardedResult) String() string {
 func (*ForwardedResult) ProtoMessage() {}
 
 func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2176,7 +2277,7 @@ func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardedResult.ProtoReflect.Descriptor instead.
 func (*ForwardedResult) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ForwardedResult) GetStatus() ForwardedStatus {
@@ -2212,7 +2313,7 @@ type ExchangesRequest struct {
 
 func (x *ExchangesRequest) Reset() {
 	*x = ExchangesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2224,7 +2325,7 @@ func (x *ExchangesRequest) String() string {
 func (*ExchangesRequest) ProtoMessage() {}
 
 func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2237,7 +2338,7 @@ func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesRequest.ProtoReflect.Descriptor instead.
 func (*ExchangesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ExchangesRequest) GetExchanges() []*Exchange {
@@ -2283,7 +2384,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2295,7 +2396,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2308,7 +2409,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Exchange) GetClient() uint64 {
@@ -2361,7 +2462,7 @@ type ExchangesReply struct {
 
 func (x *ExchangesReply) Reset() {
 	*x = ExchangesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2373,7 +2474,7 @@ func (x *ExchangesReply) String() string {
 func (*ExchangesReply) ProtoMessage() {}
 
 func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2386,7 +2487,7 @@ func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesReply.ProtoReflect.Descriptor instead.
 func (*ExchangesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 type HeardRequest struct {
@@ -2398,7 +2499,7 @@ type HeardRequest struct {
 
 func (x *HeardRequest) Reset() {
 	*x = HeardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2410,7 +2511,7 @@ func (x *HeardRequest) String() string {
 func (*HeardRequest) ProtoMessage() {}
 
 func (x *HeardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2423,7 +2524,7 @@ func (x *HeardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardRequest.ProtoReflect.Descriptor instead.
 func (*HeardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HeardRequest) GetExchange() *Exchange {
@@ -2442,7 +2543,7 @@ type HeardReply struct {
 
 func (x *HeardReply) Reset() {
 	*x = HeardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2454,7 +2555,7 @@ func (x *HeardReply) String() string {
 func (*HeardReply) ProtoMessage() {}
 
 func (x *HeardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2568,7 @@ func (x *HeardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReply.ProtoReflect.Descriptor instead.
 func (*HeardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *HeardReply) GetHeard() bool {
@@ -2486,7 +2587,7 @@ type DigestAtRequest struct {
 
 func (x *DigestAtRequest) Reset() {
 	*x = DigestAtRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2599,7 @@ func (x *DigestAtRequest) String() string {
 func (*DigestAtRequest) ProtoMessage() {}
 
 func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2612,7 @@ func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtRequest.ProtoReflect.Descriptor instead.
 func (*DigestAtRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DigestAtRequest) GetIndex() uint64 {
@@ -2532,7 +2633,7 @@ type DigestAtReply struct {
 
 func (x *DigestAtReply) Reset() {
 	*x = DigestAtReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2645,7 @@ func (x *DigestAtReply) String() string {
 func (*DigestAtReply) ProtoMessage() {}
 
 func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2658,7 @@ func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtReply.ProtoReflect.Descriptor instead.
 func (*DigestAtReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DigestAtReply) GetKnown() bool {
@@ -2592,7 +2693,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2705,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2718,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *JoinRequest) GetSecret() []byte {
@@ -2656,7 +2757,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2668,7 +2769,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2681,7 +2782,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *JoinReply) GetCertificate() []byte {
@@ -2728,7 +2829,7 @@ type UpdateTrustRequest struct {
 
 func (x *UpdateTrustRequest) Reset() {
 	*x = UpdateTrustRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +2841,7 @@ func (x *UpdateTrustRequest) String() string {
 func (*UpdateTrustRequest) ProtoMessage() {}
 
 func (x *UpdateTrustRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2753,7 +2854,7 @@ func (x *UpdateTrustRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTrustRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTrustRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UpdateTrustRequest) GetRenew() bool {
@@ -2772,7 +2873,7 @@ type UpdateTrustReply struct {
 
 func (x *UpdateTrustReply) Reset() {
 	*x = UpdateTrustReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2784,7 +2885,7 @@ func (x *UpdateTrustReply) String() string {
 func (*UpdateTrustReply) ProtoMessage() {}
 
 func (x *UpdateTrustReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2797,7 +2898,7 @@ func (x *UpdateTrustReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTrustReply.ProtoReflect.Descriptor instead.
 func (*UpdateTrustReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UpdateTrustReply) GetCertificate() []byte {
@@ -2817,7 +2918,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2829,7 +2930,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2842,7 +2943,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -2868,7 +2969,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2880,7 +2981,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2893,7 +2994,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -2912,7 +3013,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2924,7 +3025,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2937,7 +3038,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -2955,7 +3056,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2967,7 +3068,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2980,7 +3081,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 type TransferRequest struct {
@@ -2992,7 +3093,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3004,7 +3105,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3017,7 +3118,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -3035,7 +3136,7 @@ type TransferReply struct {
 
 func (x *TransferReply) Reset() {
 	*x = TransferReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3047,7 +3148,7 @@ func (x *TransferReply) String() string {
 func (*TransferReply) ProtoMessage() {}
 
 func (x *TransferReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3060,7 +3161,7 @@ func (x *TransferReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferReply.ProtoReflect.Descriptor instead.
 func (*TransferReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 type HistoryRequest struct {
@@ -3074,7 +3175,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3187,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3200,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *HistoryRequest) GetIndex() uint64 {
@@ -3133,7 +3234,7 @@ type HistoryReply struct {
 
 func (x *HistoryReply) Reset() {
 	*x = HistoryReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3145,7 +3246,7 @@ func (x *HistoryReply) String() string {
 func (*HistoryReply) ProtoMessage() {}
 
 func (x *HistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3158,7 +3259,7 @@ func (x *HistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryReply.ProtoReflect.Descriptor instead.
 func (*HistoryReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *HistoryReply) GetEvents() []*HistoryEvent {
@@ -3189,7 +3290,7 @@ type HistoryEvent struct {
 
 func (x *HistoryEvent) Reset() {
 	*x = HistoryEvent{}
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3201,7 +3302,7 @@ func (x *HistoryEvent) String() string {
 func (*HistoryEvent) ProtoMessage() {}
 
 func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3214,7 +3315,7 @@ func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEvent.ProtoReflect.Descriptor instead.
 func (*HistoryEvent) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *HistoryEvent) GetIndex() uint64 {
@@ -3278,7 +3379,7 @@ type LastMessagesRequest struct {
 
 func (x *LastMessagesRequest) Reset() {
 	*x = LastMessagesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3391,7 @@ func (x *LastMessagesRequest) String() string {
 func (*LastMessagesRequest) ProtoMessage() {}
 
 func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3404,7 @@ func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesRequest.ProtoReflect.Descriptor instead.
 func (*LastMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LastMessagesRequest) GetHolders() []*LeaseHolder {
@@ -3380,7 +3481,7 @@ type LeaseHolder struct {
 
 func (x *LeaseHolder) Reset() {
 	*x = LeaseHolder{}
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3392,7 +3493,7 @@ func (x *LeaseHolder) String() string {
 func (*LeaseHolder) ProtoMessage() {}
 
 func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3405,7 +3506,7 @@ func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseHolder.ProtoReflect.Descriptor instead.
 func (*LeaseHolder) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LeaseHolder) GetClient() []byte {
@@ -3433,7 +3534,7 @@ type LastMessagesReply struct {
 
 func (x *LastMessagesReply) Reset() {
 	*x = LastMessagesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3445,7 +3546,7 @@ func (x *LastMessagesReply) String() string {
 func (*LastMessagesReply) ProtoMessage() {}
 
 func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3458,7 +3559,7 @@ func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesReply.ProtoReflect.Descriptor instead.
 func (*LastMessagesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LastMessagesReply) GetMessages() []byte {
@@ -3488,7 +3589,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3500,7 +3601,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3513,7 +3614,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReportRequest) GetKind() ReportRequest_Kind {
@@ -3566,7 +3667,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3578,7 +3679,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3591,7 +3692,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReportReply) GetResponse() []byte {
@@ -3667,7 +3768,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3780,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3793,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Note) GetKey() string {
@@ -3789,7 +3890,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +3902,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +3915,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Span) GetStart() int64 {
@@ -3842,7 +3943,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3854,7 +3955,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3867,7 +3968,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Tally) GetCount() uint32 {
@@ -3898,7 +3999,7 @@ type PendingAudit struct {
 
 func (x *PendingAudit) Reset() {
 	*x = PendingAudit{}
-	mi := &file_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3910,7 +4011,7 @@ func (x *PendingAudit) String() string {
 func (*PendingAudit) ProtoMessage() {}
 
 func (x *PendingAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3923,7 +4024,7 @@ func (x *PendingAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingAudit.ProtoReflect.Descriptor instead.
 func (*PendingAudit) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PendingAudit) GetAuthor() string {
@@ -3977,7 +4078,7 @@ type ActivitySample struct {
 
 func (x *ActivitySample) Reset() {
 	*x = ActivitySample{}
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3989,7 +4090,7 @@ func (x *ActivitySample) String() string {
 func (*ActivitySample) ProtoMessage() {}
 
 func (x *ActivitySample) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4002,7 +4103,7 @@ func (x *ActivitySample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
 func (*ActivitySample) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ActivitySample) GetNode() string {
@@ -4062,7 +4163,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4074,7 +4175,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4087,7 +4188,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 type AlarmsReply struct {
@@ -4107,7 +4208,7 @@ type AlarmsReply struct {
 
 func (x *AlarmsReply) Reset() {
 	*x = AlarmsReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4119,7 +4220,7 @@ func (x *AlarmsReply) String() string {
 func (*AlarmsReply) ProtoMessage() {}
 
 func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4132,7 +4233,7 @@ func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
 func (*AlarmsReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AlarmsReply) GetAlarms() map[string]string {
@@ -4187,7 +4288,7 @@ type WaitingDevices struct {
 
 func (x *WaitingDevices) Reset() {
 	*x = WaitingDevices{}
-	mi := &file_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4199,7 +4300,7 @@ func (x *WaitingDevices) String() string {
 func (*WaitingDevices) ProtoMessage() {}
 
 func (x *WaitingDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4212,7 +4313,7 @@ func (x *WaitingDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingDevices.ProtoReflect.Descriptor instead.
 func (*WaitingDevices) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WaitingDevices) GetDevices() []*WaitingDevices_Device {
@@ -4236,7 +4337,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4349,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4362,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -4309,7 +4410,7 @@ type ProgramRequest struct {
 
 func (x *ProgramRequest) Reset() {
 	*x = ProgramRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4321,7 +4422,7 @@ func (x *ProgramRequest) String() string {
 func (*ProgramRequest) ProtoMessage() {}
 
 func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4334,7 +4435,7 @@ func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramRequest.ProtoReflect.Descriptor instead.
 func (*ProgramRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ProgramRequest) GetCheck() bool {
@@ -4363,7 +4464,7 @@ type ProgramReply struct {
 
 func (x *ProgramReply) Reset() {
 	*x = ProgramReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_peer_v1_peer_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4375,7 +4476,7 @@ func (x *ProgramReply) String() string {
 func (*ProgramReply) ProtoMessage() {}
 
 func (x *ProgramReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_peer_v1_peer_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4388,7 +4489,7 @@ func (x *ProgramReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramReply.ProtoReflect.Descriptor instead.
 func (*ProgramReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{62}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ProgramReply) GetStopping() bool {
@@ -4429,7 +4530,7 @@ type RestartRequest struct {
 
 func (x *RestartRequest) Reset() {
 	*x = RestartRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[63]
+	mi := &file_peer_v1_peer_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4441,7 +4542,7 @@ func (x *RestartRequest) String() string {
 func (*RestartRequest) ProtoMessage() {}
 
 func (x *RestartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[63]
+	mi := &file_peer_v1_peer_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4555,7 @@ func (x *RestartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRequest.ProtoReflect.Descriptor instead.
 func (*RestartRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{63}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RestartRequest) GetId() string {
@@ -4479,7 +4580,7 @@ type RestartReply struct {
 
 func (x *RestartReply) Reset() {
 	*x = RestartReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[64]
+	mi := &file_peer_v1_peer_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4491,7 +4592,7 @@ func (x *RestartReply) String() string {
 func (*RestartReply) ProtoMessage() {}
 
 func (x *RestartReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[64]
+	mi := &file_peer_v1_peer_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4504,7 +4605,7 @@ func (x *RestartReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartReply.ProtoReflect.Descriptor instead.
 func (*RestartReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{64}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{65}
 }
 
 type WaitingDevices_Device struct {
@@ -4524,7 +4625,7 @@ type WaitingDevices_Device struct {
 
 func (x *WaitingDevices_Device) Reset() {
 	*x = WaitingDevices_Device{}
-	mi := &file_peer_v1_peer_proto_msgTypes[68]
+	mi := &file_peer_v1_peer_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4536,7 +4637,7 @@ func (x *WaitingDevices_Device) String() string {
 func (*WaitingDevices_Device) ProtoMessage() {}
 
 func (x *WaitingDevices_Device) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[68]
+	mi := &file_peer_v1_peer_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4549,7 +4650,7 @@ func (x *WaitingDevices_Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingDevices_Device.ProtoReflect.Descriptor instead.
 func (*WaitingDevices_Device) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60, 0}
 }
 
 func (x *WaitingDevices_Device) GetOutcome() uint32 {
@@ -4626,7 +4727,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[69]
+	mi := &file_peer_v1_peer_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4638,7 +4739,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[69]
+	mi := &file_peer_v1_peer_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4651,7 +4752,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -4811,14 +4912,23 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aVacancy\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x19\n" +
 	"\blog_term\x18\x02 \x01(\x04R\alogTerm\x12\x1b\n" +
-	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\"\xbd\x01\n" +
+	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\"\xf5\x01\n" +
 	"\bStanding\x123\n" +
 	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
 	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
 	"\x06served\x18\x03 \x01(\x03R\x06served\x12\x16\n" +
 	"\x06halted\x18\x04 \x01(\bR\x06halted\x12\x1c\n" +
 	"\tdismissed\x18\x05 \x01(\x06R\tdismissed\x12\x12\n" +
-	"\x04copy\x18\x06 \x01(\bR\x04copy\"\xbc\x02\n" +
+	"\x04copy\x18\x06 \x01(\bR\x04copy\x126\n" +
+	"\aarbiter\x18\a \x01(\v2\x1c.port67.peer.v1.ArbiterCheckR\aarbiter\"\xa5\x01\n" +
+	"\fArbiterCheck\x12\x18\n" +
+	"\achecked\x18\x01 \x01(\bR\achecked\x12\x16\n" +
+	"\x06ticket\x18\x02 \x01(\tR\x06ticket\x12\x16\n" +
+	"\x06stored\x18\x03 \x01(\fR\x06stored\x12\x14\n" +
+	"\x05fault\x18\x04 \x01(\rR\x05fault\x12\x16\n" +
+	"\x06detail\x18\x05 \x01(\fR\x06detail\x12\x1d\n" +
+	"\n" +
+	"age_millis\x18\x06 \x01(\x03R\tageMillis\"\xda\x02\n" +
 	"\rTakeOverClaim\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
@@ -4830,7 +4940,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\ayielded\x18\b \x01(\bR\ayielded\x127\n" +
 	"\aearlier\x18\t \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\aearlier\x12\x18\n" +
 	"\alasting\x18\n" +
-	" \x01(\bR\alasting\"\x83\x01\n" +
+	" \x01(\bR\alasting\x12\x1c\n" +
+	"\tautomatic\x18\v \x01(\bR\tautomatic\"\x83\x01\n" +
 	"\x0fTakeOverRequest\x12\x16\n" +
 	"\x06voters\x18\x01 \x03(\tR\x06voters\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12#\n" +
@@ -5105,7 +5216,7 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(CallFault)(0),                // 0: port67.peer.v1.CallFault
 	(ForwardedStatus)(0),          // 1: port67.peer.v1.ForwardedStatus
@@ -5127,59 +5238,60 @@ var file_peer_v1_peer_proto_goTypes = []any{
 	(*Vitals)(nil),                // 17: port67.peer.v1.Vitals
 	(*Vacancy)(nil),               // 18: port67.peer.v1.Vacancy
 	(*Standing)(nil),              // 19: port67.peer.v1.Standing
-	(*TakeOverClaim)(nil),         // 20: port67.peer.v1.TakeOverClaim
-	(*TakeOverRequest)(nil),       // 21: port67.peer.v1.TakeOverRequest
-	(*SourcesRequest)(nil),        // 22: port67.peer.v1.SourcesRequest
-	(*SourcesReply)(nil),          // 23: port67.peer.v1.SourcesReply
-	(*TakeOverRecord)(nil),        // 24: port67.peer.v1.TakeOverRecord
-	(*PrepareRequest)(nil),        // 25: port67.peer.v1.PrepareRequest
-	(*PrepareReply)(nil),          // 26: port67.peer.v1.PrepareReply
-	(*ForwardRequest)(nil),        // 27: port67.peer.v1.ForwardRequest
-	(*ForwardReply)(nil),          // 28: port67.peer.v1.ForwardReply
-	(*ForwardedResult)(nil),       // 29: port67.peer.v1.ForwardedResult
-	(*ExchangesRequest)(nil),      // 30: port67.peer.v1.ExchangesRequest
-	(*Exchange)(nil),              // 31: port67.peer.v1.Exchange
-	(*ExchangesReply)(nil),        // 32: port67.peer.v1.ExchangesReply
-	(*HeardRequest)(nil),          // 33: port67.peer.v1.HeardRequest
-	(*HeardReply)(nil),            // 34: port67.peer.v1.HeardReply
-	(*DigestAtRequest)(nil),       // 35: port67.peer.v1.DigestAtRequest
-	(*DigestAtReply)(nil),         // 36: port67.peer.v1.DigestAtReply
-	(*JoinRequest)(nil),           // 37: port67.peer.v1.JoinRequest
-	(*JoinReply)(nil),             // 38: port67.peer.v1.JoinReply
-	(*UpdateTrustRequest)(nil),    // 39: port67.peer.v1.UpdateTrustRequest
-	(*UpdateTrustReply)(nil),      // 40: port67.peer.v1.UpdateTrustReply
-	(*RenewRequest)(nil),          // 41: port67.peer.v1.RenewRequest
-	(*RenewReply)(nil),            // 42: port67.peer.v1.RenewReply
-	(*RemoveRequest)(nil),         // 43: port67.peer.v1.RemoveRequest
-	(*RemoveReply)(nil),           // 44: port67.peer.v1.RemoveReply
-	(*TransferRequest)(nil),       // 45: port67.peer.v1.TransferRequest
-	(*TransferReply)(nil),         // 46: port67.peer.v1.TransferReply
-	(*HistoryRequest)(nil),        // 47: port67.peer.v1.HistoryRequest
-	(*HistoryReply)(nil),          // 48: port67.peer.v1.HistoryReply
-	(*HistoryEvent)(nil),          // 49: port67.peer.v1.HistoryEvent
-	(*LastMessagesRequest)(nil),   // 50: port67.peer.v1.LastMessagesRequest
-	(*LeaseHolder)(nil),           // 51: port67.peer.v1.LeaseHolder
-	(*LastMessagesReply)(nil),     // 52: port67.peer.v1.LastMessagesReply
-	(*ReportRequest)(nil),         // 53: port67.peer.v1.ReportRequest
-	(*ReportReply)(nil),           // 54: port67.peer.v1.ReportReply
-	(*Note)(nil),                  // 55: port67.peer.v1.Note
-	(*Span)(nil),                  // 56: port67.peer.v1.Span
-	(*Tally)(nil),                 // 57: port67.peer.v1.Tally
-	(*PendingAudit)(nil),          // 58: port67.peer.v1.PendingAudit
-	(*ActivitySample)(nil),        // 59: port67.peer.v1.ActivitySample
-	(*AlarmsRequest)(nil),         // 60: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),           // 61: port67.peer.v1.AlarmsReply
-	(*WaitingDevices)(nil),        // 62: port67.peer.v1.WaitingDevices
-	(*SeenShared)(nil),            // 63: port67.peer.v1.SeenShared
-	(*ProgramRequest)(nil),        // 64: port67.peer.v1.ProgramRequest
-	(*ProgramReply)(nil),          // 65: port67.peer.v1.ProgramReply
-	(*RestartRequest)(nil),        // 66: port67.peer.v1.RestartRequest
-	(*RestartReply)(nil),          // 67: port67.peer.v1.RestartReply
-	nil,                           // 68: port67.peer.v1.Vitals.FaultsEntry
-	nil,                           // 69: port67.peer.v1.Note.TalliesEntry
-	nil,                           // 70: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*WaitingDevices_Device)(nil), // 71: port67.peer.v1.WaitingDevices.Device
-	(*SeenShared_Machine)(nil),    // 72: port67.peer.v1.SeenShared.Machine
+	(*ArbiterCheck)(nil),          // 20: port67.peer.v1.ArbiterCheck
+	(*TakeOverClaim)(nil),         // 21: port67.peer.v1.TakeOverClaim
+	(*TakeOverRequest)(nil),       // 22: port67.peer.v1.TakeOverRequest
+	(*SourcesRequest)(nil),        // 23: port67.peer.v1.SourcesRequest
+	(*SourcesReply)(nil),          // 24: port67.peer.v1.SourcesReply
+	(*TakeOverRecord)(nil),        // 25: port67.peer.v1.TakeOverRecord
+	(*PrepareRequest)(nil),        // 26: port67.peer.v1.PrepareRequest
+	(*PrepareReply)(nil),          // 27: port67.peer.v1.PrepareReply
+	(*ForwardRequest)(nil),        // 28: port67.peer.v1.ForwardRequest
+	(*ForwardReply)(nil),          // 29: port67.peer.v1.ForwardReply
+	(*ForwardedResult)(nil),       // 30: port67.peer.v1.ForwardedResult
+	(*ExchangesRequest)(nil),      // 31: port67.peer.v1.ExchangesRequest
+	(*Exchange)(nil),              // 32: port67.peer.v1.Exchange
+	(*ExchangesReply)(nil),        // 33: port67.peer.v1.ExchangesReply
+	(*HeardRequest)(nil),          // 34: port67.peer.v1.HeardRequest
+	(*HeardReply)(nil),            // 35: port67.peer.v1.HeardReply
+	(*DigestAtRequest)(nil),       // 36: port67.peer.v1.DigestAtRequest
+	(*DigestAtReply)(nil),         // 37: port67.peer.v1.DigestAtReply
+	(*JoinRequest)(nil),           // 38: port67.peer.v1.JoinRequest
+	(*JoinReply)(nil),             // 39: port67.peer.v1.JoinReply
+	(*UpdateTrustRequest)(nil),    // 40: port67.peer.v1.UpdateTrustRequest
+	(*UpdateTrustReply)(nil),      // 41: port67.peer.v1.UpdateTrustReply
+	(*RenewRequest)(nil),          // 42: port67.peer.v1.RenewRequest
+	(*RenewReply)(nil),            // 43: port67.peer.v1.RenewReply
+	(*RemoveRequest)(nil),         // 44: port67.peer.v1.RemoveRequest
+	(*RemoveReply)(nil),           // 45: port67.peer.v1.RemoveReply
+	(*TransferRequest)(nil),       // 46: port67.peer.v1.TransferRequest
+	(*TransferReply)(nil),         // 47: port67.peer.v1.TransferReply
+	(*HistoryRequest)(nil),        // 48: port67.peer.v1.HistoryRequest
+	(*HistoryReply)(nil),          // 49: port67.peer.v1.HistoryReply
+	(*HistoryEvent)(nil),          // 50: port67.peer.v1.HistoryEvent
+	(*LastMessagesRequest)(nil),   // 51: port67.peer.v1.LastMessagesRequest
+	(*LeaseHolder)(nil),           // 52: port67.peer.v1.LeaseHolder
+	(*LastMessagesReply)(nil),     // 53: port67.peer.v1.LastMessagesReply
+	(*ReportRequest)(nil),         // 54: port67.peer.v1.ReportRequest
+	(*ReportReply)(nil),           // 55: port67.peer.v1.ReportReply
+	(*Note)(nil),                  // 56: port67.peer.v1.Note
+	(*Span)(nil),                  // 57: port67.peer.v1.Span
+	(*Tally)(nil),                 // 58: port67.peer.v1.Tally
+	(*PendingAudit)(nil),          // 59: port67.peer.v1.PendingAudit
+	(*ActivitySample)(nil),        // 60: port67.peer.v1.ActivitySample
+	(*AlarmsRequest)(nil),         // 61: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),           // 62: port67.peer.v1.AlarmsReply
+	(*WaitingDevices)(nil),        // 63: port67.peer.v1.WaitingDevices
+	(*SeenShared)(nil),            // 64: port67.peer.v1.SeenShared
+	(*ProgramRequest)(nil),        // 65: port67.peer.v1.ProgramRequest
+	(*ProgramReply)(nil),          // 66: port67.peer.v1.ProgramReply
+	(*RestartRequest)(nil),        // 67: port67.peer.v1.RestartRequest
+	(*RestartReply)(nil),          // 68: port67.peer.v1.RestartReply
+	nil,                           // 69: port67.peer.v1.Vitals.FaultsEntry
+	nil,                           // 70: port67.peer.v1.Note.TalliesEntry
+	nil,                           // 71: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*WaitingDevices_Device)(nil), // 72: port67.peer.v1.WaitingDevices.Device
+	(*SeenShared_Machine)(nil),    // 73: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	7,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -5191,91 +5303,92 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	7,  // 6: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
 	7,  // 7: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
 	10, // 8: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	68, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	69, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
 	19, // 10: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
 	18, // 11: port67.peer.v1.Vitals.vacancy:type_name -> port67.peer.v1.Vacancy
-	20, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
-	10, // 13: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
-	20, // 14: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
-	20, // 15: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
-	20, // 16: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	29, // 17: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
-	1,  // 18: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	31, // 19: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	31, // 20: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	7,  // 21: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	7,  // 22: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	49, // 23: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	51, // 24: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	2,  // 25: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
-	55, // 26: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
-	59, // 27: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
-	55, // 28: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
-	69, // 29: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
-	56, // 30: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
-	70, // 31: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	63, // 32: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	62, // 33: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
-	71, // 34: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
-	72, // 35: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	72, // 36: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 37: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	57, // 38: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
-	8,  // 39: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	27, // 40: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	25, // 41: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	30, // 42: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	33, // 43: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	35, // 44: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	37, // 45: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	41, // 46: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	39, // 47: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	43, // 48: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	45, // 49: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	12, // 50: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	14, // 51: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	47, // 52: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	50, // 53: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	60, // 54: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	53, // 55: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	17, // 56: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	22, // 57: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	21, // 58: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	5,  // 59: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
-	64, // 60: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	66, // 61: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	37, // 62: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 63: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
-	9,  // 64: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	28, // 65: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	26, // 66: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	32, // 67: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	34, // 68: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	36, // 69: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	38, // 70: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	42, // 71: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	40, // 72: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	44, // 73: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	46, // 74: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	13, // 75: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	15, // 76: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	48, // 77: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	52, // 78: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	61, // 79: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	54, // 80: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	17, // 81: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	23, // 82: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	20, // 83: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	6,  // 84: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
-	65, // 85: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	67, // 86: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	38, // 87: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	4,  // 88: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
-	64, // [64:89] is the sub-list for method output_type
-	39, // [39:64] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	21, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
+	20, // 13: port67.peer.v1.Standing.arbiter:type_name -> port67.peer.v1.ArbiterCheck
+	10, // 14: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
+	21, // 15: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
+	21, // 16: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	21, // 17: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	30, // 18: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	1,  // 19: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
+	32, // 20: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	32, // 21: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	7,  // 22: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	7,  // 23: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	50, // 24: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	52, // 25: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	2,  // 26: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
+	56, // 27: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
+	60, // 28: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	56, // 29: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
+	70, // 30: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	57, // 31: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
+	71, // 32: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	64, // 33: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	63, // 34: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
+	72, // 35: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
+	73, // 36: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	73, // 37: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 38: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	58, // 39: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	8,  // 40: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	28, // 41: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	26, // 42: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	31, // 43: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	34, // 44: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	36, // 45: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	38, // 46: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	42, // 47: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	40, // 48: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	44, // 49: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	46, // 50: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	12, // 51: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	14, // 52: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	48, // 53: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	51, // 54: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	61, // 55: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	54, // 56: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	17, // 57: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	23, // 58: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	22, // 59: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	5,  // 60: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
+	65, // 61: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	67, // 62: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	38, // 63: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 64: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
+	9,  // 65: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	29, // 66: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	27, // 67: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	33, // 68: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	35, // 69: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	37, // 70: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	39, // 71: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	43, // 72: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	41, // 73: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	45, // 74: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	47, // 75: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	13, // 76: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	15, // 77: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	49, // 78: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	53, // 79: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	62, // 80: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	55, // 81: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	17, // 82: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	24, // 83: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	21, // 84: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	6,  // 85: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
+	66, // 86: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	68, // 87: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	39, // 88: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	4,  // 89: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
+	65, // [65:90] is the sub-list for method output_type
+	40, // [40:65] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -5287,16 +5400,16 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[6].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[13].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[47].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[49].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[58].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[48].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[50].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[59].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   70,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

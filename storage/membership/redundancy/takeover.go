@@ -3,6 +3,7 @@ package redundancy
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"port67/internal/humanize"
 	"port67/storage"
@@ -85,6 +86,8 @@ type TakeOverRequest struct {
 type TakeOverResult struct {
 	Survivors, Absent []string
 	Doubt             string // why a recovery begins; empty: none does
+	// Wait is the time for which the take-over must still wait, because the absent node may take over by itself.
+	Wait time.Duration
 }
 
 // Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is

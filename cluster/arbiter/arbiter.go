@@ -1,0 +1,107 @@
+// Package arbiter reaches the third party that decides which of two nodes takes over
+// (design/rooms.md#the-arbiter). Package arbitration has the rules.
+//
+// This package is a shell.
+package arbiter
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"time"
+
+	"port67/storage/membership"
+)
+
+// Arbiter holds one value for each cluster ID. Values consist of lower-case letters, digits and hyphens.
+type Arbiter interface {
+	// Swap atomically replaces the value from with to, and returns the value that is then stored. If another
+	// value is stored, Swap changes nothing and returns that value. The empty value means that none is stored.
+	// Swap also writes if from equals to, and fails if it cannot. After an error, the swap may have happened,
+	// or may still happen. Swap may outlast ctx.
+	Swap(ctx context.Context, cluster, from, to string) (stored string, err error)
+}
+
+// callMax is the time for which a node waits for one swap.
+const callMax = 3 * time.Second
+
+// Client calls an Arbiter for one cluster, one call at a time. A call that hangs is abandoned, so that it
+// delays nobody, and further calls fail until it has ended.
+type Client struct {
+	arbiter Arbiter
+	cluster string
+	running chan struct{} // holds one element during a call
+}
+
+// NewClient returns the client of the cluster with that ID.
+func NewClient(a Arbiter, cluster string) *Client {
+	return &Client{arbiter: a, cluster: cluster, running: make(chan struct{}, 1)}
+}
+
+// Swap is Arbiter.Swap with a time limit.
+func (c *Client) Swap(ctx context.Context, from, to string) (stored string, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, callMax, fmt.Errorf("no answer within %v", callMax))
+	defer cancel()
+	select {
+	case c.running <- struct{}{}:
+	case <-ctx.Done():
+		return "", context.Cause(ctx)
+	}
+	type answer struct {
+		stored string
+		err    error
+	}
+	done := make(chan answer, 1)
+	go func() {
+		defer func() { <-c.running }()
+		stored, err := c.arbiter.Swap(ctx, c.cluster, from, to)
+		done <- answer{stored, err}
+	}()
+	select {
+	case a := <-done:
+		if a.err != nil {
+			return "", a.err
+		}
+		return a.stored, nil
+	case <-ctx.Done():
+		return "", context.Cause(ctx)
+	}
+}
+
+var errAcceptsAll = errors.New("it has replaced a value that it did not hold")
+
+// Read returns the stored value. It asks for a swap from a value that was never stored.
+func (c *Client) Read(ctx context.Context) (stored string, err error) {
+	to := NewTicket()
+	stored, err = c.Swap(ctx, NewTicket(), to)
+	if err == nil && stored == to {
+		return "", errAcceptsAll
+	}
+	return stored, err
+}
+
+// Check reads the stored value, and writes it again. The fault is 0 unless there is an error.
+func (c *Client) Check(ctx context.Context) (stored string, fault membership.ArbiterFault, err error) {
+	stored, err = c.Read(ctx)
+	switch {
+	case errors.Is(err, errAcceptsAll):
+		return "", membership.ArbiterAcceptsAll, err
+	case err != nil:
+		return "", membership.ArbiterFails, err
+	case stored == "":
+		return "", 0, nil
+	}
+	if _, err := c.Swap(ctx, stored, stored); err != nil {
+		return stored, membership.ArbiterUnwritable, err
+	}
+	return stored, 0, nil
+}
+
+// NewTicket returns a value that has never been used.
+func NewTicket() string {
+	var random [10]byte
+	_, _ = rand.Read(random[:]) // It never fails.
+	return hex.EncodeToString(random[:])
+}

@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"port67/cluster/policy/arbitration"
+	"port67/cluster/takeover"
+	"port67/internal/feature"
+	"port67/internal/wallclock"
+	"port67/storage"
+	"port67/storage/membership/redundancy"
+)
+
+// takeOver bids for a ticket, and takes over after a win. After a failure, the judge asks again.
+func (t *tickets) takeOver(ctx context.Context, attempt arbitration.Attempt) {
+	t.bidding.Lock()
+	defer t.bidding.Unlock()
+	n := t.n
+	terms := takeover.Terms{Automatic: true, Holds: func() bool {
+		leaving := n.restarts.stopping.Load() || n.drainCause(n.id) == storage.DrainForRemoval
+		return attempt.Holds(t.now(), t.inLog(), leaving)
+	}}
+	if _, err := n.taker.TakeOver(ctx, redundancy.TakeOverRequest{ValidateOnly: true}, terms); err != nil {
+		n.perMinute.Info("no automatic take-over", "error", err)
+		return
+	}
+	switch t.bid(ctx, attempt.Ticket) {
+	case arbitration.Unknown:
+	case arbitration.Lost:
+		n.logger.Warn("the other node has won the automatic take-over, so this node only renews leases",
+			"peer", t.otherName(), "remedy", "repair the connection between the nodes; do not take over here")
+	case arbitration.Won:
+		if _, err := n.taker.TakeOver(ctx, redundancy.TakeOverRequest{}, terms); err != nil {
+			n.perMinute.Info("no automatic take-over", "error", err)
+		}
+	}
+}
+
+// bid tries to win a ticket.
+func (t *tickets) bid(ctx context.Context, ticket string) (verdict arbitration.Verdict) {
+	stored, err := t.arbiter.Swap(ctx, ticket, arbitration.Bid(ticket, t.n.id))
+	if err != nil {
+		t.n.perMinute.Warn("the arbiter cannot decide about a take-over", "error", err,
+			"remedy", "repair the arbiter, and run dhcpctl cluster status")
+		return arbitration.Unknown
+	}
+	t.withJudge(func(j *arbitration.Judge) { verdict = j.Asked(t.n.id, ticket, stored) })
+	return verdict
+}
+
+// takeOverByHand does an operator's take-over, so that the other node cannot take over by itself afterwards.
+func (t *tickets) takeOverByHand(ctx context.Context, request redundancy.TakeOverRequest,
+) (redundancy.TakeOverResult, error) {
+	trial := request
+	trial.ValidateOnly = true
+	for {
+		if _, err := t.n.taker.TakeOver(ctx, trial, takeover.Terms{}); err != nil {
+			return redundancy.TakeOverResult{}, err
+		}
+		result, err := t.tryByHand(ctx, request)
+		if err != nil || result.Wait == 0 || request.ValidateOnly {
+			return result, err
+		}
+		if !wallclock.Sleep(ctx, min(result.Wait, arbitration.AskEvery)) {
+			return redundancy.TakeOverResult{}, fmt.Errorf("%w: %s may still take over automatically, and the "+
+				"arbiter does not decide: repeat the command in %v", storage.ErrRefused, t.otherName(),
+				result.Wait.Truncate(time.Second)+time.Second)
+		}
+	}
+}
+
+// tryByHand takes over, unless the result has a time to wait. A dry run only reads the arbiter.
+func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequest,
+) (redundancy.TakeOverResult, error) {
+	log := t.inLog()
+	verdict := arbitration.Unknown
+	switch {
+	case log.Ticket == "" || t.arbiter == nil:
+	case request.ValidateOnly:
+		stored, _ := t.arbiter.Read(ctx) // After an error, the verdict is unknown.
+		if stored == log.Ticket {
+			stored = arbitration.Bid(log.Ticket, t.n.id)
+		}
+		verdict = arbitration.VerdictOf(t.n.id, log.Ticket, stored)
+	default:
+		verdict = t.bid(ctx, log.Ticket)
+	}
+	leaderless := min(time.Since(t.started), time.Since(t.n.raft.LastContact()))
+	byHand := arbitration.ByHand(log, verdict, leaderless, t.otherName())
+	terms := takeover.Terms{Doubt: byHand.Doubt, Lasting: byHand.Lasting}
+	if log.Ticket != "" && byHand.Doubt == "" {
+		terms.Holds = func() bool { return t.inLog().Has(log.Ticket) }
+	}
+	request.ValidateOnly = request.ValidateOnly || byHand.Wait > 0
+	t.bidding.Lock()
+	defer t.bidding.Unlock()
+	result, err := t.n.taker.TakeOver(ctx, request, terms)
+	result.Wait = byHand.Wait
+	return result, err
+}
+
+// inLog returns the tickets in this node's log. An unreadable entry may be one that withdraws the ticket.
+func (t *tickets) inLog() (log arbitration.Log) {
+	n := t.n
+	var applied uint64
+	n.Read(func(v storage.View) {
+		applied = v.Index()
+		log.Ticket = v.Ticket()
+	})
+	if max(n.replica.level(), n.data.folder.Format()) < feature.Tickets {
+		return log
+	}
+	committed := max(n.taker.Committed(), n.raft.CommitIndex())
+	last, err := n.data.store.LastIndex()
+	for index := applied + 1; index <= last && err == nil; index++ {
+		var entry storage.Entry
+		entry, err = n.storedEntry(index)
+		for _, c := range entry.Commands {
+			if set, ok := storage.Bare(c).(storage.SetTicket); ok {
+				log = log.Add(set.Ticket, index <= committed)
+			}
+		}
+	}
+	log.Open = log.Open || err != nil
+	return log
+}

@@ -1,0 +1,97 @@
+package arbitration
+
+import (
+	"strings"
+	"time"
+
+	"port67/storage"
+)
+
+// Bid returns the value with which a node wins a ticket. A ticket contains no hyphen.
+func Bid(ticket string, node storage.NodeID) string { return ticket + "-" + string(node) }
+
+// Bidder returns the node whose bid a stored value is, or "".
+func Bidder(stored string) storage.NodeID {
+	_, node, _ := strings.Cut(stored, "-")
+	return storage.NodeID(node)
+}
+
+// Verdict is the meaning of a stored value for one node and one ticket.
+type Verdict uint8
+
+// The verdicts.
+const (
+	// Unknown means that the other node may win, or may have won. The arbiter has failed, or lacks the ticket.
+	Unknown Verdict = iota
+	Won
+	Lost // the other node has won
+)
+
+// VerdictOf returns the meaning of the value that the arbiter holds after a bid of the node self.
+func VerdictOf(self storage.NodeID, ticket, stored string) Verdict {
+	switch {
+	case stored == Bid(ticket, self):
+		return Won
+	case stored == Bid(ticket, Bidder(stored)):
+		return Lost
+	}
+	return Unknown
+}
+
+// Log describes the tickets in a node's log, including entries that it has not applied.
+type Log struct {
+	// Ticket is the latest ticket that the other node may still use, or "".
+	Ticket string
+	// Open is true if the latest entry about tickets is not known to be committed. The other node may then
+	// follow that entry or the one before.
+	Open bool
+}
+
+// Add returns the log after a further entry that sets ticket.
+func (l Log) Add(ticket string, committed bool) Log {
+	if ticket != "" || committed {
+		l.Ticket = ticket
+	}
+	l.Open = !committed
+	return l
+}
+
+// Has reports whether a win of ticket counts. A later entry voids it, even if that entry is not applied yet.
+func (l Log) Has(ticket string) bool { return l.Ticket == ticket && !l.Open }
+
+// Attempt is one automatic take-over.
+type Attempt struct {
+	Ticket   string
+	Deadline time.Duration // Judge.Deadline
+}
+
+// Holds reports whether a node may bid, and whether it may go on with its take-over after a win. leaving is
+// true if the node is stopping or being removed.
+func (a Attempt) Holds(now time.Duration, log Log, leaving bool) bool {
+	return log.Has(a.Ticket) && !leaving && now <= a.Deadline
+}
+
+// Terms are the conditions for a take-over by hand.
+type Terms struct {
+	Wait    time.Duration // until the other node cannot take over by itself any more
+	Doubt   string        // why a recovery begins; empty: the arbiter gives no reason
+	Lasting bool          // the return of the other node does not end that recovery
+}
+
+// ByHand returns the terms after a bid for the ticket of log. leaderless is the time since this node last had
+// a leader, or since it started, and other is the name of the other node.
+func ByHand(log Log, verdict Verdict, leaderless time.Duration, other string) Terms {
+	switch {
+	case log.Ticket == "", verdict == Won && !log.Open:
+		return Terms{}
+	case verdict == Lost:
+		return Terms{
+			Doubt:   other + " has won the automatic take-over, and serves alone unless it is switched off",
+			Lasting: true,
+		}
+	}
+	return Terms{
+		Wait:  max(0, OutlastFor-leaderless),
+		Doubt: "the arbiter cannot rule out that " + other + " has taken over automatically",
+	}
+}

@@ -1,0 +1,41 @@
+package membership
+
+import "time"
+
+// Arbiter says whether one of two nodes can take over by itself (design/rooms.md#the-arbiter).
+type Arbiter struct {
+	// Used is true if the node file of a member names an arbiter.
+	Used bool
+	// Ready is true if the pair survives the loss of either node. Checked is then the age of the older of both
+	// checks. Otherwise Obstacle or Problems say why not.
+	Ready   bool
+	Checked time.Duration
+	// Obstacle is a clause that says why the members cannot use an arbiter now; empty: they can.
+	Obstacle string
+	Problems []ArbiterProblem
+
+	// Winner is the name of the other node, if that node has won while this node has no leader.
+	Winner string
+	// TookOver is the name of the node that last took over automatically, at TookOverAt; empty: none has.
+	TookOver   string
+	TookOverAt time.Time
+}
+
+// ArbiterProblem is the reason why one node cannot win.
+type ArbiterProblem struct {
+	Node   string // its name
+	Fault  ArbiterFault
+	Detail string // the text of the error; may be empty
+}
+
+// ArbiterFault is a kind of ArbiterProblem. The numbers are sent between nodes.
+type ArbiterFault uint8
+
+// The faults.
+const (
+	NoArbiter         ArbiterFault = iota + 1 // the node file names none
+	ArbiterFails                              // a call has failed, or has not ended in time
+	ArbiterUnwritable                         // the node can read the value, but cannot write it
+	ArbiterAcceptsAll                         // a swap from a wrong value has succeeded
+	OtherTicket                               // the arbiter lacks the ticket of the log
+)
