@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,9 +39,17 @@ func starter(count int, six bool, start func(context.Context, *lab.Node, serverO
 
 // serverOptions holds the options for starting another server.
 type serverOptions struct {
-	six  bool
-	pair bool // the partner server also gets every lease
+	six    bool
+	pair   bool   // the partner server also gets every lease
+	timers string // of a Kea pair; empty: keaTimers
 }
+
+// The timers of a Kea pair: its defaults, and ones that take over without waiting for unanswered clients.
+const (
+	keaTimers = `"heartbeat-delay": 10000, "max-response-delay": 60000, "max-ack-delay": 10000,
+"max-unacked-clients": 10,`
+	keaTunedTimers = `"heartbeat-delay": 5000, "max-response-delay": 10000, "max-unacked-clients": 0,`
+)
 
 // startDhcpd starts ISC dhcpd, which syncs its lease file before each ACK.
 func startDhcpd(_ context.Context, n *lab.Node, o serverOptions) error {
@@ -65,7 +74,7 @@ func startDhcpd(_ context.Context, n *lab.Node, o serverOptions) error {
 func startKea(_ context.Context, n *lab.Node, o serverOptions) error {
 	hooks := ""
 	if o.pair {
-		h, err := haHooks(n.Name)
+		h, err := haHooks(n.Name, cmp.Or(o.timers, keaTimers))
 		if err != nil {
 			return err
 		}
@@ -125,9 +134,9 @@ func hooksFolder() (string, error) {
 	return filepath.Dir(found[0]), nil
 }
 
-// haHooks returns the part of Kea's configuration that makes two servers a hot-standby pair. Timeouts are
-// Kea's defaults. HTTP runs on dedicated threads, which is the fastest mode of this release.
-func haHooks(name string) (string, error) {
+// haHooks returns the part of Kea's configuration that makes two servers a hot-standby pair. HTTP
+// runs on dedicated threads, which is the fastest mode of this release.
+func haHooks(name, timers string) (string, error) {
 	hooks, err := hooksFolder()
 	if err != nil {
 		return "", err
@@ -135,11 +144,10 @@ func haHooks(name string) (string, error) {
 	return fmt.Sprintf(`"hooks-libraries": [
 {"library": "%[1]s/libdhcp_lease_cmds.so"},
 {"library": "%[1]s/libdhcp_ha.so", "parameters": {"high-availability": [{
-"this-server-name": "%[2]s", "mode": "hot-standby", "heartbeat-delay": 10000, "max-response-delay": 60000,
-"max-ack-delay": 5000, "max-unacked-clients": 5,
+"this-server-name": "%[2]s", "mode": "hot-standby", %[3]s
 "multi-threading": {"enable-multi-threading": true, "http-dedicated-listener": true,
 "http-listener-threads": 2, "http-client-threads": 2},
 "peers": [{"name": "n1", "url": "http://10.67.0.2:8000/", "role": "primary"},
 {"name": "n2", "url": "http://10.67.0.3:8000/", "role": "standby"}]}]}}],`,
-		hooks, name), nil
+		hooks, name, timers), nil
 }

@@ -19,6 +19,7 @@ func tell(found map[string][]figures, opts options) error {
 			rates(found), waits(found), stormTable(found), costTable(found), secsTable(found), capacities(found)),
 		tellSection(opts.page, "peaks", peakTable(found)),
 		tellSection(opts.page, "failovers", failoverTable(found)),
+		tellSection(opts.page, "pairs", pairTable(found)),
 		tellSection(opts.page, "large site", siteTable(found, opts.size)),
 		tellSection(opts.page, "data centre", centreTable(found, opts.racks)),
 		tellSection(opts.page, "small changes", comparisonTable(found)))

@@ -33,36 +33,44 @@ type pair struct {
 	load *load.Load
 }
 
-// takeOvers lets one of two nodes take over twice: after the other has failed, and from an old image of its
-// disk after both have failed. No address may have two clients (P1), and new clients must be served again.
-func takeOvers(ctx context.Context, o options) error {
+// playPair plays the run of two nodes with that name. No address may have two clients (P1), and new clients
+// must be served again.
+func playPair(ctx context.Context, o options, name string) error {
 	p := &pair{eventLog: newEventLog(os.Stdout)}
-	p.say("two nodes that take over; to repeat: go run ./test/chaos -only %s", takeOverName)
+	p.say("two nodes; to repeat: go run ./test/chaos -only %s -seed %d -time %v", name, o.seed, o.time)
+	faults := p.outages
+	if name == arbiterName {
+		faults = func(ctx context.Context) error { return p.arbitrate(ctx, o) }
+	}
 	l, err := lab.New(ctx, o.withPrograms(lab.Options{
 		Nodes: 2, Config: pairConfig, Patience: patience, Log: p, OwnSignals: true, LogLevel: "debug",
+		Arbiter: name == arbiterName,
 	}))
 	if err != nil {
 		return err
 	}
 	p.Lab = l
-	if err = p.play(ctx); err != nil && ctx.Err() == nil {
-		err = errors.Join(err, keepLogs(l, filepath.Join(o.logs, takeOverName)))
+	if err = p.play(ctx, faults); err != nil && ctx.Err() == nil {
+		err = errors.Join(err, keepLogs(l, filepath.Join(o.logs, name)))
 	}
 	return errors.Join(err, l.Close())
 }
 
-// play starts the load, plays both outages, and checks the replies to clients.
-func (p *pair) play(ctx context.Context) error {
+// play starts the load, plays the faults, and checks the replies to clients. The first relay agent sends to
+// both nodes, and each of the others to one node.
+func (p *pair) play(ctx context.Context, faults func(context.Context) error) error {
 	host, err := p.AddLoad(ctx)
 	if err != nil {
 		return err
 	}
-	relay := load.Relay{GIAddr: netip.MustParseAddr("10.70.0.1")}
-	for _, n := range p.Nodes() {
-		relay.Servers = append(relay.Servers, netip.MustParseAddr(n.Addr))
+	relays := []load.Relay{{GIAddr: netip.MustParseAddr("10.70.0.1")}}
+	for i, n := range p.Nodes() {
+		server := netip.MustParseAddr(n.Addr)
+		relays[0].Servers = append(relays[0].Servers, server)
+		relays = append(relays, load.Relay{GIAddr: relays[i].GIAddr.Next(), Servers: []netip.Addr{server}})
 	}
 	if err := host.In(func() (err error) {
-		p.load, err = load.Open(load.Options{Interface: "eth0", Relays: []load.Relay{relay}})
+		p.load, err = load.Open(load.Options{Interface: "eth0", Relays: relays})
 		return err
 	}); err != nil {
 		return err
@@ -70,7 +78,7 @@ func (p *pair) play(ctx context.Context) error {
 	running, stop := context.WithCancel(ctx)
 	ran := make(chan error, 1)
 	go func() { ran <- p.load.Run(running) }()
-	err = p.outages(ctx)
+	err = faults(ctx)
 	stop()
 	err = errors.Join(err, <-ran)
 	k := p.load.Checker()
@@ -81,6 +89,8 @@ func (p *pair) play(ctx context.Context) error {
 	return err
 }
 
+// outages lets one of two nodes take over twice: after the other has failed, and from an old image of its disk
+// after both have failed.
 func (p *pair) outages(ctx context.Context) error {
 	first, second := p.Node(1), p.Node(2)
 	image := filepath.Join(first.Dir, "image")
@@ -106,8 +116,8 @@ func (p *pair) outages(ctx context.Context) error {
 		p.takeOver(ctx, "--after-restart"), // Earlier releases ask for this flag, and its statement is true.
 		second.Start,
 		func() error { // Clients that wait ask ever more rarely, so others keep arriving.
-			p.load.Add(load.Group{Clients: 30, Plan: stays})
-			late := p.load.Add(load.Group{Clients: int(patience / time.Second), Rate: 1, Plan: sleeps})
+			p.load.Add(load.Group{Clients: 30, Via: []int{0}, Plan: stays})
+			late := p.load.Add(load.Group{Clients: int(patience / time.Second), Rate: 1, Via: []int{0}, Plan: sleeps})
 			return p.served(ctx, late, 2, patience)
 		},
 		func() error {
@@ -132,7 +142,7 @@ func (p *pair) takeOver(ctx context.Context, flags ...string) func() error {
 // arrive returns the step that starts new clients, and waits until all have had a lease.
 func (p *pair) arrive(ctx context.Context, clients int, plan load.Plan, limit time.Duration) func() error {
 	return func() error {
-		return p.served(ctx, p.load.Add(load.Group{Clients: clients, Plan: plan}), clients, limit)
+		return p.served(ctx, p.load.Add(load.Group{Clients: clients, Via: []int{0}, Plan: plan}), clients, limit)
 	}
 }
 

@@ -6,7 +6,8 @@
 // Read the files in this order: plan.go derives the schedule from the seed; experiment.go injects and repairs
 // the faults; strikes*.go define the faults; judge.go checks leases and nodes, and liveness.go the waits
 // of new clients; admins.go and model.go are the administrators and the model of their API. halves.go
-// is a short run of its own, in which one of two nodes takes over.
+// is a short run of its own, in which one of two nodes takes over. With -only arbiter, arbiter.go breaks a pair
+// that takes over by itself.
 //
 // The seed reproduces the schedule but not the outcome, because the processes run in real time. The exit code
 // is 1 if any guarantee was violated.
@@ -72,10 +73,13 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error
-	if strings.Contains(takeOverName, o.only) {
-		err = takeOvers(ctx, o)
+	if o.only == arbiterName {
+		err = playPair(ctx, o, arbiterName)
 	}
-	if err == nil && o.only != takeOverName {
+	if strings.Contains(takeOverName, o.only) {
+		err = playPair(ctx, o, takeOverName)
+	}
+	if err == nil && o.only != takeOverName && o.only != arbiterName {
 		err = run(ctx, o)
 	}
 	if err != nil {

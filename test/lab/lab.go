@@ -48,6 +48,8 @@ type Options struct {
 	Relay bool
 	// DataSize, if set, puts each data folder on its own file system of this size, such as "64m".
 	DataSize string
+	// Arbiter gives the nodes a command as their arbiter; see Node.BreakArbiter.
+	Arbiter bool
 	// NodeFile is text to append to every node file. %s is replaced with the node's folder.
 	NodeFile string
 	// NodeFiles has further text for the node files of some nodes, by their index.

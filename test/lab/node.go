@@ -99,6 +99,13 @@ metrics:
 allow-slow-disk: true
 log: {level: %s, format: text}
 `, n.Name, n.Data(), n.Addr, n.Addr, n.Socket(), n.lab.opts.LogLevel)
+	if n.lab.opts.Arbiter {
+		line, err := n.addArbiter()
+		if err != nil {
+			return err
+		}
+		text += line
+	}
 	text += strings.ReplaceAll(n.lab.opts.NodeFile, "%s", n.Dir) + n.lab.opts.NodeFiles[n.Index]
 	return os.WriteFile(n.NodeFile(), []byte(text), 0o600)
 }
