@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"port67/storage/membership"
@@ -22,6 +23,22 @@ type Arbiter interface {
 	// Swap also writes if from equals to, and fails if it cannot. After an error, the swap may have happened,
 	// or may still happen. Swap may outlast ctx.
 	Swap(ctx context.Context, cluster, from, to string) (stored string, err error)
+}
+
+// valueMax is the maximum length of a value and of a cluster ID.
+const valueMax = 100
+
+// isValue reports whether an arbiter can hold v.
+func isValue(v string) bool {
+	return len(v) <= valueMax && strings.Trim(v, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
+}
+
+// checkArguments returns an error for the arguments of a swap that must reach no path and no command.
+func checkArguments(cluster, from, to string) error {
+	if cluster == "" || !isValue(cluster) || !isValue(from) || !isValue(to) || to == "" && from != "" {
+		return fmt.Errorf("cluster %q cannot swap %q for %q", cluster, from, to)
+	}
+	return nil
 }
 
 // callMax is the time for which a node waits for one swap.

@@ -121,8 +121,8 @@ func settingKeys() []settingKey {
 		{path: "metrics.profiles", text: "also serve Go profiles at metrics.listen, under /debug/pprof",
 			value: switchValue, example: "off", preset: "off",
 			take: onOff(func(s *node.Settings) *bool { return &s.Profiles })},
-	}, certificateKeys(path), roomKeys(one, onOff), keaKeys(listen, onOff), bootKeys(one, path, onOff),
-		historyKeys(one, path), []settingKey{
+	}, certificateKeys(path), roomKeys(one, onOff), arbiterKeys(one, path), keaKeys(listen, onOff),
+		bootKeys(one, path, onOff), historyKeys(one, path), []settingKey{
 			{path: "traces.endpoint", text: "URL of an OpenTelemetry collector (gRPC)",
 				value: "URL with a port; http means no TLS", example: "https://otel.example.org:4317",
 				unset: "none", take: one(takeTracesEndpoint)},
@@ -557,6 +557,31 @@ func roomKeys(one func(func(*node.Settings, string) error) func(*node.Settings, 
 			take: one(takeRoundTrip),
 		},
 	}
+}
+
+// arbiterKeys returns the keys for the arbiter of two nodes. one and path build parsers for single values.
+func arbiterKeys(one func(func(*node.Settings, string) error) func(*node.Settings, rawValue) error,
+	path func(func(*node.Settings) *string) func(*node.Settings, rawValue) error,
+) []settingKey {
+	return []settingKey{
+		{
+			path: "arbiter.folder", text: "folder on a file share that decides which of two nodes takes over",
+			value: absolutePath, example: "/mnt/port67/share/arbiter", unset: "none",
+			take: path(func(s *node.Settings) *string { return &s.ArbiterFolder }),
+		},
+		{
+			path: "arbiter.command", text: "program that decides which of two nodes takes over, instead of a folder",
+			value: absolutePath + ", without arguments", example: "/usr/share/port67/arbiter-dns", unset: "none",
+			take: one(takeArbiterCommand),
+		},
+	}
+}
+
+func takeArbiterCommand(s *node.Settings, v string) error {
+	if s.ArbiterFolder != "" {
+		return errors.New("arbiter.folder is set too, but a node has one arbiter: remove one of the keys")
+	}
+	return takePath(&s.ArbiterCommand, v)
 }
 
 func takeRoom(s *node.Settings, v string) error {

@@ -150,6 +150,7 @@ func (n *Node) openCluster() (*cluster.Node, error) {
 		AllowSlowDisk: s.AllowSlowDisk,
 		HistoryMax:    s.HistorySize,
 		Timing:        cluster.Timing{RoundTrip: s.RoundTrip},
+		Arbiter:       s.Arbiter(),
 
 		Answered:     n.counts.Leases,
 		LastMessages: n.seen.answer,

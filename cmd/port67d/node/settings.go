@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"port67/cluster/arbiter"
 	"port67/server/admin/sso"
 )
 
@@ -47,4 +48,17 @@ type Settings struct {
 
 	AdminNames               []string
 	SiteCertificate, SiteKey string // files; empty: none
+
+	ArbiterFolder, ArbiterCommand string // at most one is set
+}
+
+// Arbiter returns the arbiter of the node, or nil.
+func (s *Settings) Arbiter() arbiter.Arbiter {
+	switch {
+	case s.ArbiterFolder != "":
+		return arbiter.Folder(s.ArbiterFolder)
+	case s.ArbiterCommand != "":
+		return arbiter.Command(s.ArbiterCommand)
+	}
+	return nil
 }
