@@ -325,11 +325,11 @@ func sizeOf(c storage.Command) int {
 	case storage.SetConfig:
 		return fixed + 2*len(c.Source)
 	case storage.Bind:
-		return fixed + sizeOfClient(c.Client)
+		return fixed + sizeOfClient(c.Client) + len(c.VendorClass)
 	case storage.Offer:
 		return fixed + sizeOfClient(c.Client)
 	case storage.Extend:
-		return fixed + len(c.Key) + len(c.RelayInfo)
+		return fixed + len(c.Key) + len(c.RelayInfo) + len(c.VendorClass)
 	case storage.Batch:
 		all := fixed
 		for _, part := range c.Commands {

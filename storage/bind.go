@@ -249,7 +249,7 @@ func (c *linkClient) mayMove(sub *config.CompiledSubnet, k *candidate) bool {
 	if c.ia || c.s.before(feature.ReservedMoves) {
 		return fromPool && !k.stillServedToOther
 	}
-	if r, ok := sub.ReservationAt(k.addr); ok && len(r.Hardware) == 0 {
+	if r, ok := sub.ReservationAt(k.addr); ok && !r.HasEthernet() {
 		return fromPool // The reservation may be the client's own, if this message lacks its place or identifier.
 	}
 	return fromPool || k.own && !k.allowed
@@ -337,6 +337,9 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	c.assign(&l, k, from)
 	s.setHostname(&l, k, from)
 	c.setClasses(&l, k)
+	if renews := k.mode == Renewing || k.mode == Rebinding; b.VendorClass != "" || !renews || !k.own {
+		l.VendorClass = lease.VendorClassOf(b.VendorClass)
+	}
 	l.XID = exchange(settings, from.XID)
 
 	// Book the time. The client is never told more than is booked.

@@ -169,6 +169,9 @@ func (s *State) extend(c Extend) Result {
 	if c.RelayInfo != "" {
 		l.RelayInfo = c.RelayInfo
 	}
+	if c.VendorClass != "" {
+		l.VendorClass = lease.VendorClassOf(c.VendorClass)
+	}
 	if l.Counted == "" {
 		l.Counted = q.limitedClasses()
 	}

@@ -96,6 +96,7 @@ func (s *State) yield(l lease.Lease, running lease.Machine, c *Decline) Result {
 	if l.CHAddr != running.CHAddr && !l.Reserved { // These fields describe the declining card.
 		l.Hostname = ""
 		l.RelayInfo = ""
+		l.VendorClass = ""
 		l.Counted = ""
 	}
 	l.Client = running.Client

@@ -94,6 +94,8 @@ type (
 		Mode   Mode
 		// AskedLease is option 51; 0 if absent.
 		AskedLease lease.Seconds
+		// VendorClass is as in lease.Lease. A renewal without one keeps the stored value (level 11).
+		VendorClass string
 	}
 
 	// Extend raises the booking after a renewal was answered within the booking. No reply waits for it.
@@ -109,6 +111,8 @@ type (
 		XID        uint32
 		OnlyEvent  bool          // the lease does not change; see View.NeedsEvent (level 7)
 		Booted     lease.Instant // if not 0, nothing is booked: Key claims its DNS name as of this time (level 9)
+		// VendorClass is as in Bind.
+		VendorClass string
 	}
 
 	// Release marks a lease as released by its holder (RFC 2131 §4.3.4). It lowers no booking.

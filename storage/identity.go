@@ -223,7 +223,7 @@ func (c *linkClient) mayBeAnothers(sub *config.CompiledSubnet, l *lease.Lease) b
 func (c *linkClient) hasRivals() bool {
 	r, m := c.reservation, c.link.Identity.Match
 	return r != nil && !c.ia && (m == config.MatchHardware || m == config.MatchBoth) &&
-		(len(r.Hardware) > 1 || len(r.ClientID)+len(r.DUID) > 0)
+		(len(r.Hardware) > 1 || len(r.ClientID)+len(r.DUID) > 0 || r.HasGUID())
 }
 
 // sameHardware reports whether l and the client have the same hardware address, or both have none.

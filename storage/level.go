@@ -113,6 +113,9 @@ var commandLevels = []levelRow{
 
 	kind[SetTicket](feature.Tickets, "an arbiter"),
 	kind[NoteFile](feature.LastFiles, "the last file of an account"),
+
+	when(feature.VendorClasses, "a vendor class", func(c Bind) bool { return c.VendorClass != "" }),
+	when(feature.VendorClasses, "a vendor class", func(c Extend) bool { return c.VendorClass != "" }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

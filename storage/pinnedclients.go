@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -91,7 +92,8 @@ func (s *State) cardsRankFirst() bool {
 // reservation in a subnet can take their clients by any other identifier that these show.
 func (s *State) globalByID() (out []netip.Addr) {
 	for i := range s.config.Config.Reservations {
-		if r := &s.config.Config.Reservations[i]; r.Address.Is4() && len(r.ClientID)+len(r.DUID) > 0 {
+		r := &s.config.Config.Reservations[i]
+		if r.Address.Is4() && (len(r.ClientID)+len(r.DUID) > 0 || r.HasGUID()) {
 			out = append(out, r.Address)
 		}
 	}
@@ -112,7 +114,7 @@ func (v View) WaitsOf(r *config.Reservation) []pinned.Wait {
 
 // contested returns the addresses in some subnets whose anchors may show an identifier of these records.
 func (s *State) contested(records []reservation.Record, in subnetSet) (out []netip.Addr) {
-	duids := map[string]bool{}
+	duids, guids := map[string]bool{}, map[string]bool{}
 	for i := range records {
 		r := &records[i]
 		if !r.Subnet.Addr().Is4() {
@@ -123,14 +125,20 @@ func (s *State) contested(records []reservation.Record, in subnetSet) (out []net
 			for _, l := range append(s.leases.ByClient(k), s.leases.ByHardware(k, lease.Addresses4)...) {
 				out = append(out, l.Addr)
 			}
+			if guid := lease.GUIDOf(k, ""); guid != "" && !s.before(feature.GUIDs) {
+				guids[guid] = true
+			}
 		}
 		for _, duid := range r.DUID {
 			duids[string(duid)] = true
 		}
 	}
-	if len(duids) > 0 {
+	if len(duids)+len(guids) > 0 {
+		shows := func(l lease.Lease) bool {
+			return duids[l.Client.DUID()] || guids[l.GUID()] || guids[lease.GUIDOf(l.Client, "")]
+		}
 		out = append(out, s.globalByID()...)
-		out = append(out, s.leasedIn(in, func(l lease.Lease) bool { return duids[l.Client.DUID()] })...)
+		out = append(out, s.leasedIn(in, shows)...)
 	}
 	slices.SortFunc(out, netip.Addr.Compare)
 	return in.only(slices.Compact(out))

@@ -26,6 +26,7 @@ type line struct {
 	CircuitID    string     `json:"circuit_id,omitempty"`
 	RemoteID     string     `json:"remote_id,omitempty"`
 	RelayInfo    string     `json:"relay_agent_info,omitempty"` // hexadecimal
+	VendorClass  string     `json:"vendor_class,omitempty"`
 	Author       string     `json:"author,omitempty"`
 	Reason       string     `json:"reason,omitempty"`     // of a gap
 	BeginTime    *time.Time `json:"begin_time,omitempty"` // of a gap; it ends at Time
@@ -94,6 +95,7 @@ func lineOf(r *history.Record) (l line, ok bool) {
 	}
 	l.CircuitID, l.RemoteID = lease.RelayIDs(r.RelayInfo)
 	l.RelayInfo = fmt.Sprintf("%x", r.RelayInfo)
+	l.VendorClass = lease.OctetsText(r.VendorClass)
 	return l, true
 }
 

@@ -99,6 +99,7 @@ func (d *decoder) clientCommand(m *raftlogv1.Command) storage.Command {
 		return storage.Bind{
 			Client: d.client(c.Client), Link: string(c.Link), Addr: a, Bits: bits,
 			Mode: storage.Mode(d.octet("mode", c.Mode)), AskedLease: lease.Seconds(c.AskedLease),
+			VendorClass: string(c.VendorClass),
 		}
 	case *raftlogv1.Command_Extend:
 		c := k.Extend
@@ -106,7 +107,7 @@ func (d *decoder) clientCommand(m *raftlogv1.Command) storage.Command {
 		a, bits := d.unit(c.Addr)
 		return storage.Extend{
 			Addr: a, Bits: bits, Key: lease.Key(c.Key), AskedLease: lease.Seconds(c.AskedLease),
-			Classes: words(c.Classes), RelayInfo: string(c.RelayInfo),
+			Classes: words(c.Classes), RelayInfo: string(c.RelayInfo), VendorClass: string(c.VendorClass),
 			HType: d.octet("htype", c.Htype), CHAddr: string(c.Chaddr), XID: c.Xid, OnlyEvent: c.OnlyEvent,
 			Booted: lease.Instant(c.Booted),
 		}
@@ -426,7 +427,7 @@ func (d *decoder) result(m *raftlogv1.Result) storage.Result {
 		XID: l.Xid, ReleaseXID: l.ReleaseXid, Terms: lease.Terms(d.octet("terms", l.Terms)),
 		FirmUntil: lease.Instant(l.FirmUntil), SharedUntil: lease.Instant(l.SharedUntil),
 		Earlier: lease.Machines(l.Earlier), Reserved: l.ByReservation,
-		Claimed: lease.Instant(l.Claimed), Moved: l.Moved,
+		Claimed: lease.Instant(l.Claimed), Moved: l.Moved, VendorClass: string(l.VendorClass),
 	}
 	for _, one := range m.Reserved {
 		d.check("ReservationResult", one)

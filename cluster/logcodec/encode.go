@@ -52,12 +52,12 @@ func (e *encoder) clientCommand(m *raftlogv1.Command, c storage.Command) {
 	case storage.Bind:
 		m.Kind = &raftlogv1.Command_Bind{Bind: &raftlogv1.Bind{
 			Client: client(c.Client), Link: []byte(c.Link), Addr: e.unit(c.Addr, c.Bits),
-			Mode: uint32(c.Mode), AskedLease: uint32(c.AskedLease),
+			Mode: uint32(c.Mode), AskedLease: uint32(c.AskedLease), VendorClass: []byte(c.VendorClass),
 		}}
 	case storage.Extend:
 		m.Kind = &raftlogv1.Command_Extend{Extend: &raftlogv1.Extend{
 			Addr: e.unit(c.Addr, c.Bits), Key: []byte(c.Key), AskedLease: uint32(c.AskedLease),
-			Classes: list(c.Classes), RelayInfo: []byte(c.RelayInfo),
+			Classes: list(c.Classes), RelayInfo: []byte(c.RelayInfo), VendorClass: []byte(c.VendorClass),
 			Htype: uint32(c.HType), Chaddr: []byte(c.CHAddr), Xid: c.XID, OnlyEvent: c.OnlyEvent,
 			Booted: int64(c.Booted),
 		}}
@@ -323,6 +323,7 @@ func encodeResult(r storage.Result) (*raftlogv1.Result, error) {
 			Xid:           r.Lease.XID, ReleaseXid: r.Lease.ReleaseXID, Terms: uint32(r.Lease.Terms),
 			FirmUntil: int64(r.Lease.FirmUntil), SharedUntil: int64(r.Lease.SharedUntil),
 			Earlier: []byte(r.Lease.Earlier), Claimed: int64(r.Lease.Claimed), Moved: r.Lease.Moved,
+			VendorClass: []byte(r.Lease.VendorClass),
 		},
 	}
 	for _, one := range r.Reserved {

@@ -181,7 +181,11 @@ func devicePage(inv *invocation.Invocation, c *cobra.Command, d *adminv1.Device,
 	p.Add("manufacturer", d.GetManufacturer())
 	p.Add("DUID", d.GetDuid())
 	p.Add("client", d.GetClient())
-	p.Add("vendor class", last.GetVendorClass())
+	class := last.GetVendorClass()
+	for _, l := range d.GetLeases() {
+		class = cmp.Or(class, l.GetVendorClass())
+	}
+	p.Add("vendor class", class)
 	p.Add("circuit id", relayValue(last.GetCircuitId()))
 	p.Add("remote id", relayValue(last.GetRemoteId()))
 	addProblems(inv, c, &p, addForecasts(&p, d))
@@ -370,6 +374,7 @@ func allDevices(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListD
 func deviceTable(inv *invocation.Invocation, all *adminv1.ListDevicesResponse, wide bool) error {
 	table := output.Table{Columns: []string{
 		"NAME", "ADDRESSES", "SUBNET", "HARDWARE", "MANUFACTURER", "SEEN", "+RESERVED", "+LABELS", "STATE",
+		"+CIRCUIT", "+VENDOR-CLASS",
 	}}
 	for _, d := range all.GetDevices() {
 		state := strings.ReplaceAll(enumWord(d.GetState(), "DEVICE_STATE_"), "_", " ")
@@ -398,7 +403,8 @@ func deviceTable(inv *invocation.Invocation, all *adminv1.ListDevicesResponse, w
 		}
 		table.Add(output.OrNone(d.GetName()), output.OrNone(strings.Join(d.GetAddresses(), ",")),
 			output.OrNone(cmp.Or(d.GetSubnetName(), d.GetSubnet())), d.GetKey(), output.OrNone(manufacturer), seen,
-			yesNo(d.GetReserved()), output.OrNone(output.Join(labels)), state)
+			yesNo(d.GetReserved()), output.OrNone(output.Join(labels)), state,
+			output.OrNone(relayValue(d.GetCircuitId())), output.OrNone(d.GetVendorClass()))
 	}
 	err := inv.List(&table, wide, "no devices")
 	if all.GetNextPageToken() != "" {

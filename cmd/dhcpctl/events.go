@@ -142,6 +142,9 @@ func printEvents(inv *invocation.Invocation, ctx context.Context, client adminv1
 		err = inv.ShowOne(e, func() error {
 			line := fmt.Sprintf("%s  %-6s  %s", output.Clock(e.GetTime()), enumWord(e.GetKind(), "EVENT_KIND_"),
 				e.GetText())
+			if class := e.GetLease().GetVendorClass(); class != "" {
+				line += fmt.Sprintf(", vendor class %q", class)
+			}
 			if inv.Format == "wide" {
 				line = fmt.Sprintf("%-20s  %s", e.GetPosition(), line)
 			}

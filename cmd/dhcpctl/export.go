@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/netip"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -53,16 +54,19 @@ json, except blocked_address.`,
 	})
 }
 
-// leaseColumns is the number of columns of an export. It is fixed, because programs read these files.
-const leaseColumns = 22
+// leaseColumns are the columns of an export, which are fields of the API's Lease message. Programs read these
+// files, so a new column goes to the end.
+const leaseColumns = "address status client hardware_address hostname subnet reserved start_time last_time " +
+	"lease_time booked_time reusable_time permanent circuit_id remote_id relay_agent_info duid iaid " +
+	"from_backup end_time reservation_name device_name vendor_class"
 
-// writeLeaseTable writes leases as CSV. The columns are the first fields of the API's Lease message.
+// writeLeaseTable writes leases as CSV.
 func writeLeaseTable(w io.Writer, leases []*adminv1.Lease) error {
 	columns := (&adminv1.Lease{}).ProtoReflect().Descriptor().Fields()
 	rows := make([][]string, 1+len(leases))
-	for i := range leaseColumns {
-		fd := columns.Get(i)
-		rows[0] = append(rows[0], string(fd.Name()))
+	for name := range strings.FieldsSeq(leaseColumns) {
+		fd := columns.ByTextName(name)
+		rows[0] = append(rows[0], name)
 		for j, l := range leases {
 			cell := ""
 			if m := l.ProtoReflect(); !fd.HasPresence() || m.Has(fd) {

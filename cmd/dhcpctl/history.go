@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/netip"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
 )
 
 // historyLimit is the default number of events to show.
@@ -54,7 +54,7 @@ another node with --node.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.ListLeaseHistoryRequest{Client: args[0]}
 			first, _, _ := strings.Cut(args[0], "/") // A prefix is followed by its length.
-			if _, err := netip.ParseAddr(first); err == nil {
+			if _, ok := config.ParseAddress(first); ok {
 				req.Address, req.Client = args[0], ""
 			}
 			if limit < 0 {
@@ -153,7 +153,7 @@ func historyTable(inv *invocation.Invocation, all *adminv1.ListLeaseHistoryRespo
 	if len(all.GetEvents()) > 0 {
 		table := output.Table{Columns: []string{
 			"TIME", "EVENT", "ADDRESS", "CLIENT", "HOSTNAME", "BOOKED-UNTIL", "+HARDWARE", "+LEASE", "+SINCE",
-			"+CIRCUIT", "+REMOTE", "+AUTHOR", "+INDEX",
+			"+CIRCUIT", "+REMOTE", "+AUTHOR", "+INDEX", "+VENDOR-CLASS",
 		}}
 		for _, e := range all.GetEvents() {
 			told := output.None
@@ -163,7 +163,8 @@ func historyTable(inv *invocation.Invocation, all *adminv1.ListLeaseHistoryRespo
 			table.Add(eventTime(e), enumWord(e.GetKind(), "LEASE_EVENT_KIND_"), e.GetAddress(), e.GetClient(),
 				output.OrNone(e.GetHostname()), eventUntil(e), output.OrNone(e.GetHardwareAddress()), told,
 				output.OrNone(output.Clock(e.GetStartTime())), output.OrNone(relayValue(e.GetCircuitId())),
-				output.OrNone(relayValue(e.GetRemoteId())), output.OrNone(e.GetAuthor()), e.GetLogIndex())
+				output.OrNone(relayValue(e.GetRemoteId())), output.OrNone(e.GetAuthor()), e.GetLogIndex(),
+				output.OrNone(e.GetVendorClass()))
 		}
 		if err := table.Print(inv.Out, wide); err != nil {
 			return err

@@ -39,6 +39,9 @@ the table has no column are not changed, and reservations that are not in the ta
 kept. An empty cell removes the value, except for the address and the subnet. If a step
 fails, import the table again.
 
+The output of dhcpctl lease list -o csv reserves the current address of each device. A
+reservation with a delegated prefix is added to the configuration file.
+
 If rows are refused, dhcpctl asks for confirmation before it imports the other rows. In
 a script, add --yes to confirm, or --strict to fail.
 

@@ -48,11 +48,13 @@ time until which the cluster keeps the address for the client; this is usually l
 REUSABLE is the time from which another client can get the address. For released and
 declined addresses, a note below the list explains how to free them earlier.
 
---search finds text in the address, client, hardware address, host name, circuit ID and
-remote ID. --status is offered, bound, released, expired or declined, and can be
-repeated. --client finds the leases of one machine by its hardware address, its DUID, or
-its value in the CLIENT column of -o wide. A hardware address also finds the IPv6 leases
-in which it is recorded.`,
+--search finds text in the address, client, hardware address, host name, circuit ID,
+remote ID and vendor class. --status is offered, bound, released, expired or declined,
+and can be repeated. --client finds the leases of one machine by its hardware address,
+the GUID of its InfiniBand port, its DUID, or its value in the CLIENT column of -o wide.
+A hardware address also finds the IPv6 leases in which it is recorded.
+
+dhcpctl import csv turns the output of -o csv into reservations.`,
 		Example: `  dhcpctl lease list --subnet 10.67.0.0/16 --status bound
   dhcpctl lease list --client 02:67:00:00:00:05
   dhcpctl lease list --search printer -o wide`,
@@ -162,7 +164,7 @@ func leaseTable(inv *invocation.Invocation, all *adminv1.ListLeasesResponse, wid
 	}
 	table := output.Table{Columns: []string{
 		"ADDRESS", "STATUS", "HARDWARE", "HOSTNAME", "BOOKED-UNTIL", "+CLIENT", "+SINCE", "+LAST", "+LEASE",
-		"REUSABLE", "+CIRCUIT", "+REMOTE", "+RESERVED", "LEASE-ENDS", "+NAME",
+		"REUSABLE", "+CIRCUIT", "+REMOTE", "+RESERVED", "LEASE-ENDS", "+NAME", "+VENDOR-CLASS",
 	}}
 	for _, l := range all.GetLeases() {
 		status := enumWord(l.GetStatus(), "LEASE_STATUS_")
@@ -175,7 +177,8 @@ func leaseTable(inv *invocation.Invocation, all *adminv1.ListLeasesResponse, wid
 			output.OrNone(output.Clock(l.GetLastTime())), output.SpanOrInfinite(l.GetLeaseTime()),
 			output.OrNone(output.Clock(l.GetReusableTime())),
 			output.OrNone(relayValue(l.GetCircuitId())), output.OrNone(relayValue(l.GetRemoteId())),
-			yesNo(l.GetReserved()), leaseEnd(l), output.OrNone(output.DeviceName(l)))
+			yesNo(l.GetReserved()), leaseEnd(l), output.OrNone(output.DeviceName(l)),
+			output.OrNone(l.GetVendorClass()))
 	}
 	if err := table.Print(inv.Out, wide); err != nil {
 		return err
@@ -187,13 +190,14 @@ func leaseTable(inv *invocation.Invocation, all *adminv1.ListLeasesResponse, wid
 	return nil
 }
 
-// hardwareOf returns a client's hardware address for display, or the identifier of a DHCPv6 client that has
-// none.
+// hardwareOf returns a client's hardware address or GUID for display, or the identifier of a DHCPv6 client
+// that has neither.
 func hardwareOf(l *adminv1.Lease) string {
-	if l.GetHardwareAddress() == "" && l.Iaid != nil {
+	card := cmp.Or(l.GetHardwareAddress(), l.GetGuid())
+	if card == "" && l.Iaid != nil {
 		return l.GetClient()
 	}
-	return output.OrNone(l.GetHardwareAddress())
+	return output.OrNone(card)
 }
 
 // fromBackup describes a lease that the restored cluster has not granted itself.
@@ -287,6 +291,7 @@ func leasePairs(inv *invocation.Invocation, l *adminv1.Lease) error {
 	p.Add("status", status)
 	p.Add("client", l.GetClient())
 	p.Add("hardware", l.GetHardwareAddress())
+	p.Add("GUID", l.GetGuid())
 	p.Add("DUID", l.GetDuid())
 	if output.DeviceName(l) != l.GetHostname() {
 		p.Add("name", output.DeviceName(l))
@@ -300,6 +305,7 @@ func leasePairs(inv *invocation.Invocation, l *adminv1.Lease) error {
 	p.Add("lease ends", leaseEnd(l))
 	p.Add("booked until", output.LeaseUntil(l))
 	p.Add("reusable from", output.Clock(l.GetReusableTime()))
+	p.Add("vendor class", l.GetVendorClass())
 	p.Add("circuit id", relayValue(l.GetCircuitId()))
 	p.Add("remote id", relayValue(l.GetRemoteId()))
 	return p.Print(inv.Out)

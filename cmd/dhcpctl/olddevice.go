@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
 )
 
 // oldDeviceHelp explains the flags of oldDevice.
@@ -105,7 +105,7 @@ func updateMatching(inv *invocation.Invocation, c *cobra.Command, req *adminv1.U
 		return invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
 			adminv1.ReservationServiceClient.UpdateReservation, req)
 	}
-	address, _ := netip.ParseAddr(strings.TrimSpace(req.GetKey()))
+	address, _ := config.ParseAddress(strings.TrimSpace(req.GetKey()))
 	mayBeAmbiguous := !address.IsValid() && req.GetSubnet() == "" && !req.GetBothFamilies()
 	resp, err := send()
 	if !mayBeAmbiguous || status.Code(err) != codes.InvalidArgument {

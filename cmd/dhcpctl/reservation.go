@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,9 +16,11 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/devicetable"
 	"port67/server/admin/reservationapi"
+	"port67/storage/lease"
 )
 
 const (
@@ -209,6 +212,15 @@ func describeReserved(r *adminv1.Reservation) string {
 	return strings.Trim(r.GetAddress()+", "+r.GetPrefix(), ", ")
 }
 
+// readable returns an option 82 value of a reservation, which the API has in hex digits, as text if possible.
+func readable(digits string) string {
+	octets, err := hex.DecodeString(digits)
+	if shown := lease.OctetsText(string(octets)); err == nil && !strings.HasPrefix(shown, "hex:") {
+		return relayValue(shown)
+	}
+	return digits
+}
+
 // identifiersOf returns the client identifiers of a reservation, in the notation of KEY.
 func identifiersOf(r *adminv1.Reservation) []string {
 	words := slices.Clone(r.GetHardware())
@@ -217,9 +229,9 @@ func identifiersOf(r *adminv1.Reservation) []string {
 		values []string
 	}{
 		{"id:", r.GetClientId()},
-		{"circuit-id:", r.GetCircuitId()},
-		{"remote-id:", r.GetRemoteId()},
-		{"relay-id:", r.GetRelayId()},
+		{"circuit-id:", humanize.Each(r.GetCircuitId(), readable)},
+		{"remote-id:", humanize.Each(r.GetRemoteId(), readable)},
+		{"relay-id:", humanize.Each(r.GetRelayId(), readable)},
 		{"class:", r.GetClass()},
 	} {
 		for _, v := range kind.values {

@@ -120,22 +120,11 @@ func reservationOf(l *adminv1.Lease) (*adminv1.Reservation, error) {
 	return r, nil
 }
 
-// ethernetWords is the length of an Ethernet address as text. InfiniBand and other link types send no usable
-// hardware address (RFC 4390 §2.1).
-const ethernetWords = len("02:67:00:00:00:01")
-
 // identify adds the identifiers of l's client to r, as selected with --by. A client without an Ethernet
 // address is identified by its client identifier.
 func identify(inv *invocation.Invocation, r *adminv1.Reservation, l *adminv1.Lease, by string) error {
-	id, identified := strings.CutPrefix(l.GetClient(), "id:")
-	if l.Iaid != nil { // An IPv6 reservation applies to a machine, regardless of its IAs.
-		id, identified = reservationapi.DUIDMark+l.GetDuid(), true
-	}
-	hardware := l.GetHardwareAddress()
-	if len(hardware) != ethernetWords || strings.HasPrefix(l.GetClient(), "hw:") &&
-		!strings.HasPrefix(l.GetClient(), "hw:1:") {
-		hardware = ""
-	}
+	hardware, id := reservationapi.IdentifiersOf(l.GetClient(), l.GetHardwareAddress())
+	identified := id != ""
 	switch {
 	case by != byHardware && by != byClientID && by != byBoth:
 		return fmt.Errorf("--by %s: must be hardware, client-id or both", by)

@@ -32,6 +32,7 @@ import (
 	"port67/server/admin/alarms"
 	"port67/server/admin/members"
 	"port67/storage"
+	"port67/storage/lease"
 	"port67/test/doctest"
 )
 
@@ -63,6 +64,7 @@ type testKey struct{}
 //	busy          the audit log is filled to its limit
 //	forget        the node keeps no journal
 //	ipv6          the cluster also gets IPv6 subnets and leases
+//	port          an InfiniBand port with a vendor class gets 10.68.0.12
 //	zones         client names are written into zones on DNS servers
 //	exits N CMD…  runs dhcpctl and expects exit code N
 //	follow RE [FILE]  runs the dhcpctl command that matches RE in the output of the last exits, and answers
@@ -92,6 +94,7 @@ func TestScripts(t *testing.T) {
 			"follow":  follow,
 			"own":     own,
 			"busy":    busy,
+			"port":    bindPort,
 			"forget":  func(ts *testscript.TestScript, _ bool, _ []string) { clusterOf(ts).Forget() },
 			"ipv6":    func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddIPv6()) },
 			"zones":   func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddZones()) },
@@ -105,6 +108,21 @@ func TestScripts(t *testing.T) {
 			},
 		},
 	})
+}
+
+// bindPort implements the script command port.
+func bindPort(ts *testscript.TestScript, _ bool, _ []string) {
+	client := storage.Client{
+		Key: lease.MellanoxKey("\x00\x02\xc9\x03\x00\xa1\xb2\xc3"), HType: lease.HTypeInfiniBand,
+		RelayInfo: "\x01\x06ib-1/7",
+	}
+	results := clusterOf(ts).Apply(storage.Bind{
+		Client: client, Link: "10.68.0.0/24", Addr: netip.MustParseAddr("10.68.0.12"), Mode: storage.Selecting,
+		VendorClass: "=PXEClient:Arch:00007",
+	})
+	if r := results[0]; r.Refusal != storage.Granted {
+		ts.Fatalf("refused: %s", r.Detail)
+	}
 }
 
 // scriptLevel returns the feature level at which a script begins. A script that begins at an older level

@@ -207,4 +207,8 @@ const (
 	ImportEvents = 11
 	// Tickets lets one of two nodes take over by itself, if an arbiter decides.
 	Tickets = 11
+	// GUIDs lets the GUID of an InfiniBand port stand for a hardware address in reservations and classes.
+	GUIDs = 11
+	// VendorClasses stores the vendor class of a client in its lease and in its events.
+	VendorClasses = 11
 )

@@ -22,10 +22,7 @@ type spelling func(string) (string, error)
 func plain(s string) (string, error) { return s, nil }
 
 func spellHardware(s string) (string, error) {
-	b, err := config.ParseHardware(textfile.Trim(s))
-	if err == nil && len(b) != 6 {
-		err = fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", s)
-	}
+	b, err := config.ParseCard(textfile.Trim(s))
 	return config.FormatHardware(b), err
 }
 

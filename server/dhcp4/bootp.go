@@ -71,7 +71,7 @@ func (c *chooser) bootp() Decision {
 	_, reserved := c.reservation(c.place.link)
 	d.Drop = true
 	d.Proposal = Proposal{Stranger: !reserved && !c.holds(a), Command: storage.Bind{
-		Client: c.client(), Link: c.Path.Link, Addr: a, Mode: storage.BOOTP,
+		Client: c.client(), Link: c.Path.Link, Addr: a, Mode: storage.BOOTP, VendorClass: c.vendorClass(),
 	}}
 	return d
 }

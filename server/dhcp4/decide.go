@@ -231,6 +231,15 @@ func (c *chooser) client() storage.Client {
 	return out
 }
 
+// vendorClass returns the client's vendor class for a command that books an address.
+func (c *chooser) vendorClass() string {
+	if c.view.Level() < feature.VendorClasses {
+		return ""
+	}
+	sent, _ := c.query.Options.Get(optVendorClass)
+	return lease.VendorClassOf(sent)
+}
+
 // Offer returns the record that a node keeps of its offer of a.
 func (s *Sender) Offer(a netip.Addr) dhcp.Offer {
 	return dhcp.Offer{

@@ -74,6 +74,7 @@ func (c *chooser) discover() Decision {
 		d.Reply, d.Drop = ACK, true
 		d.Proposal = Proposal{Rapid: true, offer: d.Proposal.Command, Stranger: !c.holds(a), Command: storage.Bind{
 			Client: client, Link: c.Path.Link, Addr: a, Mode: storage.Rapid, AskedLease: c.query.asked(),
+			VendorClass: c.vendorClass(),
 		}}
 	}
 	return d

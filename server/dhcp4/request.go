@@ -58,12 +58,16 @@ func (c *chooser) request() Decision {
 		link = "" // The log knows better than this node where the address belongs by now.
 	}
 	client := c.client()
-	bind := storage.Bind{Client: client, Link: link, Addr: a, Mode: mode, AskedLease: c.query.asked()}
+	bind := func() storage.Bind { // Most renewals need no command.
+		return storage.Bind{
+			Client: client, Link: link, Addr: a, Mode: mode, AskedLease: c.query.asked(), VendorClass: c.vendorClass(),
+		}
+	}
 	switch {
 	case mode == storage.Selecting:
-		return c.selecting(bind)
+		return c.selecting(bind())
 	case denied: // Only the log can deny.
-		return Decision{Reply: ACK, Proposal: Proposal{Command: bind, Stranger: !c.holds(a)}}
+		return Decision{Reply: ACK, Proposal: Proposal{Command: bind(), Stranger: !c.holds(a)}}
 	}
 	answer, enough := c.renewal(&client)
 	if enough && !c.renames(&client) {
@@ -74,7 +78,7 @@ func (c *chooser) request() Decision {
 		answer.Booked = true
 		return Decision{Reply: ACK, Answer: answer}
 	}
-	return c.keeping(bind, answer, fallback)
+	return c.keeping(bind(), answer, fallback)
 }
 
 // keeping proposes bind for a client that renews, rebinds or boots. If fallback is true, the client gets
@@ -256,6 +260,7 @@ func (c *chooser) renewal(client *storage.Client) (answer Answer, enough bool) {
 		answer.Extend = &storage.Extend{
 			Addr: c.named, Key: c.Key, AskedLease: c.query.asked(), Classes: c.Classes, OnlyEvent: !extend,
 			RelayInfo: c.query.relayInfo(), HType: client.HType, CHAddr: client.CHAddr, XID: client.XID,
+			VendorClass: c.vendorClass(),
 		}
 	}
 	return answer, true

@@ -171,6 +171,32 @@ func (c *chooser) revealsFirmware(client *storage.Client, a netip.Addr) bool {
 	return l.Terms == lease.Firm && c.view.Revocable(&l) // Only a provisional lease is both.
 }
 
+// VendorClass returns the complete classes that follow the enterprise number in the vendor class option,
+// separated by commas (RFC 9915 §21.16).
+func (q *Query) VendorClass() string {
+	data, _ := q.Option(optVendorClass)
+	var room [lease.VendorClassMax]byte
+	all := room[:0]
+	data = data[min(4, len(data)):]
+	for separator := ""; len(data) >= 2; separator = ", " {
+		end := 2 + int(binary.BigEndian.Uint16(data))
+		if end > len(data) {
+			break
+		}
+		all = append(append(all, separator...), data[2:end]...)
+		data = data[end:]
+	}
+	return string(all)
+}
+
+// vendorClass returns the client's vendor class for a command that books an address.
+func (c *chooser) vendorClass() string {
+	if c.view.Level() < feature.VendorClasses {
+		return ""
+	}
+	return lease.VendorClassOf(c.query.VendorClass())
+}
+
 // client returns the description of an IA for commands.
 func (c *chooser) client(k lease.Key) storage.Client {
 	return storage.Client{

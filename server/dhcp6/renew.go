@@ -196,7 +196,7 @@ func (c *chooser) repeatsBookings() bool {
 func (c *chooser) extend(k lease.Key, l Lease) storage.Extend {
 	return storage.Extend{
 		Addr: l.Addr, Bits: l.Bits, Key: k, Classes: c.Classes, RelayInfo: c.relayInfo,
-		HType: c.htype, CHAddr: c.hardware,
+		HType: c.htype, CHAddr: c.hardware, VendorClass: c.vendorClass(),
 	}
 }
 

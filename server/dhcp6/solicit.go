@@ -215,7 +215,9 @@ func (c *chooser) bind(k lease.Key, a netip.Addr, bits uint8, mode storage.Mode)
 	if !a.IsValid() && bits > 0 {
 		a = netip.IPv6Unspecified() // Only the length is requested.
 	}
-	return storage.Bind{Client: c.client(k), Link: c.Path.Link, Addr: a, Bits: bits, Mode: mode}
+	return storage.Bind{
+		Client: c.client(k), Link: c.Path.Link, Addr: a, Bits: bits, Mode: mode, VendorClass: c.vendorClass(),
+	}
 }
 
 // holds reports whether the last lease of a belongs to the IA, as far as this node knows.

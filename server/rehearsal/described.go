@@ -12,6 +12,7 @@ import (
 	"port67/server/dhcp6/wire6"
 	"port67/server/diag/explain"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // Description is the first message of a client, in either protocol, without the client's link.
@@ -92,6 +93,14 @@ func (d *Description) encode6(relay netip.Addr) []byte {
 		return b
 	}
 	return d.agent().Forward6(b, relay, d.Hardware)
+}
+
+// DUIDOf returns the DUID-LL for an Ethernet address or a GUID (RFC 9915 §11.4).
+func DUIDOf(hardware []byte) []byte {
+	if len(hardware) == lease.GUIDLen {
+		return append([]byte{0, 3, 0, lease.HTypeInfiniBand}, hardware...)
+	}
+	return append([]byte{0, 3, 0, 1}, hardware...)
 }
 
 // RelayInfo returns option 82 of the described client. It may be empty.

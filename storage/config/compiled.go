@@ -89,6 +89,9 @@ type Compiled struct {
 	// beforeSubstitutes is set below feature level 11, where the lease times of a reservation also apply to a
 	// substitute for its address.
 	beforeSubstitutes bool
+	// beforeGUIDs is set below feature level 11, where only a client identifier shows a GUID, and only to
+	// reservations.
+	beforeGUIDs bool
 
 	records     *reservation.Book // nil if the configuration holds all reservations
 	recordSteps []step            // look-ups in records, in order of precedence

@@ -95,7 +95,7 @@ var (
 		return n <= quotaMax
 	})
 	relayPolicies = oneOf(RelayTake, RelayIgnore, RelayDrop)
-	hardware      = octets("hardware address", ParseHardware, FormatHardware)
+	hardware      = octets("hardware address", parseAnyCard, FormatHardware)
 	clientIDs     = octets("pairs of hex digits, or text:NAME", ParseClientID, hex.EncodeToString)
 	duids         = octets("pairs of hex digits", ParseDUID, formatDUID)
 	relayValues   = octets("pairs of hex digits, or text:NAME", ParseRelayValue, hex.EncodeToString)

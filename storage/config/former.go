@@ -1,6 +1,10 @@
 package config
 
-import "slices"
+import (
+	"slices"
+
+	"port67/storage/lease"
+)
 
 // This file holds what a configuration needs in a cluster at a lower feature level.
 
@@ -42,4 +46,16 @@ func (c *Config) CopyPins(from *Config) bool {
 	}
 	c.AddDefaultTo121 = from.AddDefaultTo121
 	return true
+}
+
+// formerGUID returns the GUID in a client identifier below feature.GUIDs, or "". Of the DUIDs that are built
+// from a port, it knows neither those with a whole address, nor Mellanox's with an IAID other than 0.
+func formerGUID(k lease.Key) string {
+	const enterprise = 2 // the type of a DUID-EN
+	guid, duid := lease.GUIDOf(k, ""), k.DUID()
+	if guid == "" || k.IsIA() || len(duid) > lease.InfiniBandLen ||
+		duid != "" && duid[1] == enterprise && k != lease.MellanoxKey(guid) {
+		return ""
+	}
+	return guid
 }

@@ -46,6 +46,7 @@ type ClientIdentity struct {
 	place         reservation.RelayIdentity
 	classes       []string
 	exact         bool // no other form of the client identifier matches
+	beforeGUIDs   bool // as in Compiled
 }
 
 // IdentityOf collects the identifiers of a client for matching reservations: its Key, the Key of its hardware
@@ -57,7 +58,10 @@ func (c *Compiled) IdentityOf(key, hardware lease.Key, relayInfo string, classes
 			hardware = lease.HardwareKey(htypeEthernet, []byte(hw))
 		}
 	}
-	id := ClientIdentity{steps: c.steps, key: key, hardware: hardware, classes: classes, exact: c.exactIDs}
+	id := ClientIdentity{
+		steps: c.steps, key: key, hardware: hardware, classes: classes, exact: c.exactIDs,
+		beforeGUIDs: c.beforeGUIDs,
+	}
 	if c.ReservesPlaces() && relayInfo != "" {
 		id.place.Circuit, _ = lease.RelayOption(relayInfo, lease.SubOptionCircuitID)
 		id.place.Remote, _ = lease.RelayOption(relayInfo, lease.SubOptionRemoteID)
@@ -254,13 +258,13 @@ func (r *Reservation) steps() []step {
 	if k := r.placeKinds(); k != 0 {
 		out = append(out, step{place: k})
 	}
-	if len(r.ClientID)+len(r.DUID) > 0 {
+	if len(r.ClientID)+len(r.DUID) > 0 || r.HasGUID() {
 		out = append(out, step{by: ByClientID})
 	}
-	if len(r.ClientID) > 0 {
+	if len(r.ClientID) > 0 || r.HasGUID() {
 		out = append(out, step{by: byOtherForm})
 	}
-	if len(r.Hardware) > 0 {
+	if r.HasEthernet() {
 		out = append(out, step{by: ByHardware})
 	}
 	return out
@@ -338,8 +342,11 @@ func (r *CompiledReservation) KnownBy(id *ClientIdentity) string {
 		}
 	}
 	for _, k := range append([]lease.Key{id.key, id.hardware}, id.otherForms()...) {
-		if slices.Contains(r.Keys, k) {
+		switch i := slices.Index(r.Keys, k); {
+		case i >= len(r.Hardware):
 			return formatKey(k)
+		case i >= 0:
+			return "hardware " + FormatHardware(r.Hardware[i])
 		}
 	}
 	if d := id.key.DUID(); r.hasDUID(d) {
@@ -401,42 +408,47 @@ func (r *Reservation) hasDUID(duid string) bool {
 // reservation that matches exactly takes precedence.
 const byOtherForm Identifier = "other form of client-id"
 
-// The beginnings of the identifiers that end with the GUID of an InfiniBand port: the hardware type
-// (RFC 2132 §9.14), and an enterprise DUID of Mellanox with IAID 0 (RFC 4390 §2.1).
-const (
-	infiniBand = "\x20"
-	mellanox   = "\xff\x00\x00\x00\x00\x00\x02\x00\x00\x02\xc9\x00"
-	guidLen    = 8
-)
-
 // otherForms returns the identifiers that mean the same as the client identifier of id. Devices send a serial
 // number with or without a type octet of zero, and the firmware and the system of one machine wrap the GUID
 // of its InfiniBand port in different ways.
-func (id *ClientIdentity) otherForms() []lease.Key {
-	if id.exact || id.key == "" || id.key.IsHardware() || id.key.IsIA() {
+func (id *ClientIdentity) otherForms() (forms []lease.Key) {
+	if id.exact || id.key == "" {
 		return nil
+	}
+	if guid := id.guid(); guid != "" {
+		forms = append(forms, lease.GUIDKey(guid), lease.MellanoxKey(guid))
+	}
+	if id.key.IsHardware() || id.key.IsIA() {
+		return forms
 	}
 	sent := string(id.key.Identifier())
-	key := func(form string) lease.Key { return lease.ClientIDKey([]byte(form)) }
 	switch name, typed := strings.CutPrefix(sent, "\x00"); {
-	case endsWithGUID(sent, id.key.DUID()):
-		guid := sent[len(sent)-guidLen:]
-		return []lease.Key{key(infiniBand + guid), key(mellanox + guid)}
 	case name == "" || !isPrintable(name):
-		return nil
+		return forms
 	case typed:
-		return []lease.Key{key(name)}
+		return append(forms, lease.ClientIDKey([]byte(name)))
 	}
-	return []lease.Key{key("\x00" + sent)}
+	return append(forms, lease.ClientIDKey([]byte("\x00"+sent)))
 }
 
-// endsWithGUID reports whether a client identifier, which may contain a DUID, names an InfiniBand port.
-func endsWithGUID(id, duid string) bool {
-	const linkLayerLen, withTime, withoutTime, timeLen = 20, "\x00\x01\x00\x20", "\x00\x03\x00\x20", 4
-	is := func(s, head string, rest int) bool { return len(s) == len(head)+rest && strings.HasPrefix(s, head) }
-	return !isPrintable(id) && (is(id, infiniBand, guidLen) || is(id, infiniBand, linkLayerLen)) ||
-		is(id, mellanox, guidLen) || is(duid, withoutTime, guidLen) || is(duid, withTime, timeLen+guidLen)
+// guid returns the GUID by which reservations match id, or "". A DUID in a client identifier counts with any
+// hardware address, as it does for the key duid.
+func (id *ClientIdentity) guid() string {
+	if id.beforeGUIDs {
+		return formerGUID(id.key)
+	}
+	var chaddr string
+	if id.hardware.IsHardware() {
+		chaddr = string(id.hardware[2:]) // after the kind and the type
+	}
+	if guid := lease.GUIDOf(id.key, chaddr); guid != "" || id.key.IsIA() {
+		return guid
+	}
+	return lease.GUIDOf(id.key, "")
 }
+
+// ReadsGUIDs reports whether the GUID of a client without a hardware address stands for that address.
+func (c *Compiled) ReadsGUIDs() bool { return !c.beforeGUIDs }
 
 func isPrintable(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })

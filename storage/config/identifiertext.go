@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"port67/storage/lease"
@@ -26,6 +27,54 @@ func ParseHardware(s string) ([]byte, error) {
 		b = b[1:]
 	}
 	return b, nil
+}
+
+// ethernetLen is the length of an Ethernet address.
+const ethernetLen = 6
+
+// ParseCard reads the hardware address that names a device: an Ethernet address, or the GUID of an InfiniBand
+// port. A GUID may be written as ibstat prints it, or as the whole address that ip link prints.
+func ParseCard(s string) ([]byte, error) {
+	b, err := parseAnyCard(s)
+	if err != nil || len(b) != ethernetLen && len(b) != lease.GUIDLen {
+		return nil, fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", s)
+	}
+	return b, nil
+}
+
+// parseAnyCard is ParseCard for an address of any length.
+func parseAnyCard(s string) ([]byte, error) {
+	b, err := ParseHardware(strings.TrimPrefix(s, "hw:32:"))
+	// An InfiniBand address has flags, a queue pair and a subnet prefix in fe80::/9 before the GUID.
+	if len(b) == lease.InfiniBandLen && b[4] == 0xfe && b[5] >= 0x80 {
+		return b[len(b)-lease.GUIDLen:], nil
+	}
+	// Some IPv6 addresses, such as 2001:1db8::1234:5678, have as many digits as a GUID.
+	if len(b) == lease.GUIDLen && strings.Contains(s, "::") {
+		return nil, fmt.Errorf("%q is an IPv6 address, not a hardware address", s)
+	}
+	return b, err
+}
+
+// ParseGUID is ParseCard for a GUID only.
+func ParseGUID(s string) (guid []byte, ok bool) {
+	b, _ := ParseCard(s)
+	return b, len(b) == lease.GUIDLen
+}
+
+// ParseAddress reads an IP address in a place that also accepts a hardware address. A GUID with colons has
+// the syntax of an IPv6 address, but that address would be in the reserved prefix ::/8.
+func ParseAddress(s string) (netip.Addr, bool) {
+	a, err := netip.ParseAddr(s)
+	if err != nil {
+		return a, false
+	}
+	if a.Is6() && a.As16()[0] == 0 {
+		if _, isGUID := ParseGUID(s); isGUID {
+			return netip.Addr{}, false
+		}
+	}
+	return a, true
 }
 
 // ParseDUID reads a DUID: pairs of hex digits with an optional prefix hex:. A value that looks like a
@@ -107,7 +156,7 @@ func ParseClientID(s string) ([]byte, error) {
 	if name, ok := strings.CutPrefix(s, "text:"); ok {
 		return append([]byte{0}, name...), nil
 	}
-	if strings.HasPrefix(s, "hw:") && !strings.HasPrefix(s, "hw:1:") {
+	if _, isGUID := ParseGUID(s); strings.HasPrefix(s, "hw:") && !strings.HasPrefix(s, "hw:1:") && !isGUID {
 		return nil, fmt.Errorf("%q is not an Ethernet address, and the client sends no identifier: define a "+
 			"class that tests pkt.hardware, and reserve the address for that class", s)
 	}

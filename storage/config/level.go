@@ -50,6 +50,9 @@ func (r *Reservation) Level() uint32 {
 	if r.sendsName6() {
 		level = feature.SentNames
 	}
+	if r.HasGUID() {
+		level = feature.GUIDs
+	}
 	for _, k := range reservationKeys {
 		if k.Since > level && k.Said(r) {
 			level = k.Since
@@ -134,6 +137,11 @@ var laterValues = []struct {
 	{feature.ImportEvents, "import in the events of a receiver", func(c *Config) bool {
 		return slices.ContainsFunc(c.Receivers, func(r Receiver) bool { return r.Wants(EventImport) })
 	}},
+	{feature.GUIDs, "a GUID as the hardware address of a reservation", func(c *Config) bool {
+		later := func(r Reservation) bool { return r.HasGUID() }
+		return slices.ContainsFunc(c.Reservations, later) ||
+			slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return slices.ContainsFunc(s.Reservations, later) })
+	}},
 }
 
 // readsBootField reports whether an expression reads the field file or sname.
@@ -157,6 +165,7 @@ func (c *Compiled) asOf(level uint32) *Compiled {
 	c.exactPrefixes = level < feature.Together
 	c.beforeCeilings = level < feature.Ceilings
 	c.beforeSubstitutes = level < feature.Substitutes
+	c.beforeGUIDs = level < feature.GUIDs
 	if level < feature.ByClass {
 		c.orderAsInFile()
 	}

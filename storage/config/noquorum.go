@@ -88,7 +88,7 @@ func (c *Compiled) Pinned(a netip.Addr) pinned.Address {
 		return pinned.Address{}
 	}
 	m, device := sub.Link.Identity.Match, sortedSet(r.Identities())
-	apart := (m == MatchHardware || m == MatchBoth) && (len(device) > 1 || len(r.Hardware) == 0)
+	apart := (m == MatchHardware || m == MatchBoth) && (len(device) > 1 || !r.HasEthernet())
 	if apart || len(device) == 0 {
 		return pinned.Address{}
 	}

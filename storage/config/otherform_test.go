@@ -13,6 +13,7 @@ import (
 
 func TestReservationFor_OtherFormsOfAnIdentifier(t *testing.T) {
 	const guid, other = "\x0c\x42\xa1\x03\x00\x11\x22\x33", "\x0c\x42\xa1\x03\x00\x11\x22\x34"
+	const mellanox = "\xff\x00\x00\x00\x00\x00\x02\x00\x00\x02\xc9\x00"
 	c := office(t)
 	c.Subnets[0].Reservations = []Reservation{
 		{ClientID: texts("\x00SN-1"), Hostname: "typed"},

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"port67/internal/feature"
-	"port67/internal/humanize"
 	"port67/storage/lease"
 	"port67/storage/reservation"
 )
@@ -26,7 +25,7 @@ import (
 // Each device at a place or in a class is a separate client. It gets the address once no earlier device can
 // use the address any more.
 type Reservation struct {
-	Hardware  [][]byte   `json:"hardware,omitempty"`   // htype 1
+	Hardware  [][]byte   `json:"hardware,omitempty"`   // Ethernet addresses and GUIDs
 	ClientID  [][]byte   `json:"client_id,omitempty"`  // option 61, type octet included
 	DUID      [][]byte   `json:"duid,omitempty"`       // in a ClientID, after any IAID (RFC 4361 §6.1)
 	CircuitID [][]byte   `json:"circuit_id,omitempty"` // RFC 3046 §3.1
@@ -58,15 +57,15 @@ type Reservation struct {
 // clients (design/configuration.md#fields-of-a-reservation).
 var reservationKeys = []Entry[Reservation]{
 	{
-		Key: Key{Name: "hardware", Text: "The Ethernet address of the device, as in `02:67:00:00:00:01`. " +
-			"Give a list if the device has several network cards."},
+		Key: Key{Name: "hardware", Text: "The Ethernet address of the device, as in `02:67:00:00:00:01`, or " +
+			"the GUID of its InfiniBand port, as `ibstat` or `ip link` prints it. Give a list if the device has " +
+			"several network cards."},
 		field: bare(list(hardware, func(r *Reservation) *[][]byte { return &r.Hardware })), names: true,
 	},
 	{
 		Key: Key{Name: "client-id", Source: "RFC 2132 §9.14", Family: IPv4Only, Text: "The client identifier " +
 			"of the device (option 61): `text:NAME`, or pairs of hex digits with the type octet first. A name " +
-			"matches with and without a type octet of zero. For an InfiniBand port, `20:` and its GUID match " +
-			"the identifiers of firmware and system."},
+			"matches with and without a type octet of zero."},
 		field: bare(list(clientIDs, func(r *Reservation) *[][]byte { return &r.ClientID })), names: true,
 	},
 	{
@@ -227,16 +226,29 @@ func (c *Compiled) compileReservation(r *Reservation, s *CompiledSubnet, outer *
 }
 
 // Keys returns the Keys of the device that r is for, hardware addresses first. All of them are one client.
+// A port sends its GUID in a client identifier, so a GUID has the Key of such an identifier.
 func (r *Reservation) Keys() []lease.Key {
 	var keys []lease.Key
 	for _, hw := range r.Hardware {
-		keys = append(keys, lease.HardwareKey(htypeEthernet, hw))
+		if reservation.IsGUID(hw) {
+			keys = append(keys, lease.GUIDKey(string(hw)))
+		} else {
+			keys = append(keys, lease.HardwareKey(htypeEthernet, hw))
+		}
 	}
 	for _, id := range r.ClientID {
 		keys = append(keys, lease.ClientIDKey(id))
 	}
 	return keys
 }
+
+// HasEthernet reports whether r lists an Ethernet address.
+func (r *Reservation) HasEthernet() bool {
+	return slices.ContainsFunc(r.Hardware, func(hw []byte) bool { return !reservation.IsGUID(hw) })
+}
+
+// HasGUID reports whether r lists the GUID of an InfiniBand port as a hardware address.
+func (r *Reservation) HasGUID() bool { return slices.ContainsFunc(r.Hardware, reservation.IsGUID) }
 
 // DeviceKeys returns the Keys of r, followed by the keys of its DUIDs.
 func (r *Reservation) DeviceKeys() []lease.Key {
@@ -281,7 +293,14 @@ func (r *Reservation) SameClient(o *Reservation) bool {
 // Names describes the identifiers of r, each of which matches a client on its own. The values that make up a
 // place form one identifier.
 func (r *Reservation) Names() []string {
-	out := humanize.Each(r.Keys(), formatKey)
+	var out []string
+	keys := r.Keys()
+	for i, k := range keys {
+		// A GUID may be listed next to the client identifier that means the same.
+		if i >= len(r.Hardware) || !slices.Contains(keys[len(r.Hardware):], k) {
+			out = append(out, formatKey(k))
+		}
+	}
 	for _, d := range r.DUID {
 		out = append(out, "duid "+hex.EncodeToString(d))
 	}
@@ -302,6 +321,15 @@ func (r *CompiledReservation) HostnameFor(shown ...lease.Key) string {
 	}
 	for _, k := range shown {
 		if i := slices.Index(r.Keys, k); i >= 0 && i < len(r.Hostnames) {
+			return r.Hostnames[i]
+		}
+	}
+	for i, hw := range r.Hardware[:min(len(r.Hardware), len(r.Hostnames))] {
+		isPort := func(k lease.Key) bool {
+			_, chaddr, _ := k.Hardware()
+			return lease.GUIDOf(k, string(chaddr)) == string(hw)
+		}
+		if reservation.IsGUID(hw) && slices.ContainsFunc(shown, isPort) {
 			return r.Hostnames[i]
 		}
 	}

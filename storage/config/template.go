@@ -100,6 +100,8 @@ func (m *Machine) value(name, word, rest string) (string, error) {
 		return m.Address.String(), nil
 	case name == "hardware" && m.Hardware != "":
 		return FormatHardware([]byte(m.Hardware)), nil
+	case name == "hardware" && lease.GUIDOf(m.Key, "") != "":
+		return FormatHardware([]byte(lease.GUIDOf(m.Key, ""))), nil
 	case name == placeholderNode:
 		return "", errors.New("no address of the node on the path to the client")
 	case name == "address" || name == "hardware":

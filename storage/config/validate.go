@@ -685,7 +685,7 @@ func (v *validator) reservation(at, link string, r *Reservation, outer *Effectiv
 		v.problem(at+".hostname", "%d names for %d identifiers: give one name, or one for each entry of "+
 			"hardware and client-id", n, keys)
 	}
-	if r.RARP && (len(r.Hardware) == 0 || !r.Address.IsValid()) {
+	if r.RARP && (!r.HasEthernet() || !r.Address.IsValid()) {
 		v.problem(at+".rarp", "RARP maps an Ethernet address to an IPv4 address: set both hardware and address, "+
 			"or remove rarp")
 	}
@@ -744,8 +744,9 @@ func (v *validator) identifiers(path string, r *Reservation) {
 			"in the test of the class")
 	}
 	v.values(path, ByHardware, r.Hardware, func(b []byte) string {
-		if n := len(b); n != 6 {
-			return fmt.Sprintf("%d octets: an Ethernet address has 6; use client-id for other clients", n)
+		if n := len(b); n != ethernetLen && n != lease.GUIDLen {
+			return fmt.Sprintf("%d octets: an Ethernet address has 6, and the GUID of an InfiniBand port has 8; "+
+				"use client-id for other clients", n)
 		}
 		return ""
 	})

@@ -73,6 +73,23 @@ func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) 
 	return string(all), err
 }
 
+// AppendReservations is like Rewrite for an edit that appends any number of reservations to the subnets.
+func AppendReservations(text string, old, updated *config.Config) (string, error) {
+	ed, w, ok := newEditor(text), &writer{definitions: updated.Definitions()}, true
+	for i := range updated.Subnets {
+		var elements []string
+		for _, r := range updated.Subnets[i].Reservations[len(old.Subnets[i].Reservations):] {
+			elements = append(elements, w.reservation(&r))
+		}
+		ok = ok && (len(elements) == 0 || ed.addAll(Edit{Subnet: i}.path().outer(), elements))
+	}
+	if ok && means(ed.text, updated, old) {
+		return ed.text, nil
+	}
+	all, err := Encode(updated)
+	return string(all), err
+}
+
 // means reports whether a text decodes to want, if it gets the pinned defaults of old.
 func means(text string, want, old *config.Config) bool {
 	c, _ := Decode("", []byte(text))

@@ -140,6 +140,26 @@ func (e *editor) add(at path, element string, order []string) bool {
 	return true
 }
 
+// addAll is like add for one or more elements, but reads the text only as often as for two.
+func (e *editor) addAll(at path, elements []string) bool {
+	if ok := e.add(at, elements[0], nil); !ok || len(elements) == 1 {
+		return ok
+	}
+	list, ok := e.find(at)
+	l := &list.value
+	if !ok || len(l.parts) == 0 {
+		return false
+	}
+	if l.flow {
+		e.appendFlow(l, strings.Join(humanize.Each(elements[1:], inBrackets), ", "))
+		return true
+	}
+	last := l.parts[len(l.parts)-1]
+	dash := column(e.text, last.from)
+	e.insertLines(e.behind(last.value.to, dash), dash, strings.Join(humanize.Each(elements[1:], dashed), "\n"))
+	return true
+}
+
 // remove removes a pair, or an element with the comment above it. A list that becomes empty is kept.
 func (e *editor) remove(at path) bool {
 	owner, _ := e.find(at.outer())

@@ -14,6 +14,7 @@ import (
 //	1 what   1 hardware type   4 told   8 start   8 booked
 //	1 length and address       2 length and client        1 length and hardware address
 //	1 length and host name     2 length and relay agent information    1 length and author
+//	1 length and vendor class, only if there is one
 //
 // The address of a delegated prefix is followed by the prefix length. Apply limits the length of every field
 // except the author. Events that are not about a lease have no address, and reuse other fields: a node's ID
@@ -54,6 +55,9 @@ func appendEvent(b []byte, what EventKind, l *lease.Lease, told lease.Seconds, a
 	b = binary.BigEndian.AppendUint16(b, uint16(len(l.RelayInfo)))
 	b = append(b, l.RelayInfo...)
 	b = append(append(b, byte(len(author))), author...)
+	if l.VendorClass != "" {
+		b = append(append(b, byte(len(l.VendorClass))), l.VendorClass...)
+	}
 	binary.BigEndian.PutUint16(b[from:], uint16(len(b)-from-2))
 	return b
 }
@@ -62,7 +66,7 @@ func appendEvent(b []byte, what EventKind, l *lease.Lease, told lease.Seconds, a
 func (e *Event) Encode() []byte {
 	l := lease.Lease{
 		Addr: e.Addr, Bits: e.Bits, Client: e.Client, HType: e.HType, CHAddr: e.CHAddr, Hostname: e.Hostname,
-		RelayInfo: e.RelayInfo, Start: e.Start, Booked: e.Booked,
+		RelayInfo: e.RelayInfo, VendorClass: e.VendorClass, Start: e.Start, Booked: e.Booked,
 	}
 	switch {
 	case e.What >= ReservationCreated:
@@ -78,8 +82,8 @@ func (e *Event) Encode() []byte {
 
 // Raw is an encoded event. It refers to the bytes that it was read from.
 type Raw struct {
-	fixed                                         []byte
-	addr, client, chaddr, host, relayInfo, author []byte
+	fixed                                                      []byte
+	addr, client, chaddr, host, relayInfo, author, vendorClass []byte
 }
 
 // Next returns the first event of a body, and the rest of the body. ok is false at the end, and if the data
@@ -99,6 +103,7 @@ func Next(body []byte) (r Raw, rest []byte, ok bool) {
 			return Raw{}, nil, false
 		}
 	}
+	r.vendorClass, _, _ = take(event, 1)
 	return r, rest, true
 }
 
@@ -152,6 +157,6 @@ func (r *Raw) Event() Event {
 		Booked:    lease.Instant(binary.BigEndian.Uint64(r.fixed[14:])),
 		Addr:      addr, Bits: bits, Client: lease.Key(r.client), CHAddr: string(r.chaddr),
 		Hostname:  string(r.host),
-		RelayInfo: string(r.relayInfo), Author: string(r.author),
+		RelayInfo: string(r.relayInfo), Author: string(r.author), VendorClass: string(r.vendorClass),
 	}
 }

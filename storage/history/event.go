@@ -57,14 +57,15 @@ type Event struct {
 	Bits   uint8 // as in lease.Lease
 	Client lease.Key
 	HType  uint8
-	// CHAddr and RelayInfo are raw octets.
-	CHAddr    string
-	Hostname  string
-	RelayInfo string
-	AckedTime lease.Seconds // lease time in the ACK
-	Start     lease.Instant // when the client got the address
-	Booked    lease.Instant // end of the booking after the event
-	Author    string        // the operator who caused the event, or empty
+	// CHAddr, RelayInfo and VendorClass are raw octets.
+	CHAddr      string
+	VendorClass string
+	Hostname    string
+	RelayInfo   string
+	AckedTime   lease.Seconds // lease time in the ACK
+	Start       lease.Instant // when the client got the address
+	Booked      lease.Instant // end of the booking after the event
+	Author      string        // the operator who caused the event, or empty
 
 	// Node is set for the events Joined to Undrained. Revision and Comment are set for Configured. In these
 	// events all other fields except Author are zero.

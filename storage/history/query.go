@@ -29,7 +29,7 @@ var ErrMissed = errors.New("this node does not have all events since that positi
 type Query struct {
 	Addr   netip.Addr
 	Client lease.Key
-	CHAddr string // raw octets
+	CHAddr string // a hardware address or a GUID, as raw octets
 	// Gone selects, instead of an address or a client, the events that may have removed an address from the
 	// state: Cleared and Deleted.
 	Gone bool
@@ -57,7 +57,13 @@ func (q *Query) Match(r *Raw) bool {
 		addr, bits := r.place()
 		return addr == q.Addr || bits > 0 && netip.PrefixFrom(addr, int(bits)).Contains(q.Addr)
 	}
-	return q.Client != "" && q.isClient(r.client) || q.CHAddr != "" && string(r.chaddr) == q.CHAddr
+	return q.Client != "" && q.isClient(r.client) || q.CHAddr != "" && q.isCard(r)
+}
+
+// isCard reports whether the client of an event has the requested hardware address or GUID.
+func (q *Query) isCard(r *Raw) bool {
+	return string(r.chaddr) == q.CHAddr ||
+		bytes.HasSuffix(r.client, []byte(q.CHAddr)) && lease.IsCard(q.CHAddr, lease.Key(r.client), string(r.chaddr))
 }
 
 // isClient reports whether client is the requested client, or belongs to the requested machine. Nearly all

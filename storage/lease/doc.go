@@ -5,6 +5,7 @@
 //
 //	lease.go key.go instant.go  leases, client identities, and cluster time
 //	machines.go                 the machines that have used a lease
+//	guid.go                     the GUID of an InfiniBand port in the identifiers of a client
 //	calendar.go                 the dates of past instants
 //	encode.go                   the encoding of a lease for snapshots and digests
 //	table.go                    the table of all leases, and their expiry

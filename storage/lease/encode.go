@@ -49,6 +49,9 @@ func (l *Lease) Append(b []byte) []byte {
 	if l.Claimed != 0 {
 		b = binary.AppendVarint(b, int64(l.Claimed))
 	}
+	if l.VendorClass != "" {
+		b = appendText(b, l.VendorClass)
+	}
 	return b
 }
 
@@ -77,6 +80,7 @@ const (
 const (
 	flagClaimed = 1 // Claimed follows
 	flagMoved   = 2
+	flagVendor  = 4 // VendorClass follows
 )
 
 func (l *Lease) nameFlags() (f uint8) {
@@ -85,6 +89,9 @@ func (l *Lease) nameFlags() (f uint8) {
 	}
 	if l.Moved {
 		f |= flagMoved
+	}
+	if l.VendorClass != "" {
+		f |= flagVendor
 	}
 	return f
 }
@@ -214,12 +221,15 @@ func (p *parser) more(l *Lease) {
 	}
 }
 
-// names reads the third byte of flags, and the field that it announces.
+// names reads the third byte of flags, and the fields that it announces.
 func (p *parser) names(l *Lease) {
 	flags := p.octet()
 	l.Moved = flags&flagMoved != 0
 	if flags&flagClaimed != 0 {
 		l.Claimed = p.instant()
+	}
+	if flags&flagVendor != 0 {
+		l.VendorClass = p.text()
 	}
 	if flags != l.nameFlags() {
 		p.fail(errFlags)

@@ -126,6 +126,9 @@ type Lease struct {
 	CHAddr    string // hardware address, raw octets
 	Hostname  string // option 12 as received, sanitised
 	RelayInfo string // option 82 of the last relayed message, raw octets
+	// VendorClass is the beginning of the client's vendor class, raw octets. It is only for display (feature
+	// level 11).
+	VendorClass string
 	// Counted lists the classes towards whose limits the lease counts, separated by NUL.
 	Counted string
 	// Class is the class through which the client had its reservation when it last showed its place. It is empty
@@ -134,6 +137,18 @@ type Lease struct {
 	// Earlier lists the other identities under which the address was granted during this booking. Under
 	// without-quorum, the booking of a reserved device has no end.
 	Earlier Machines
+}
+
+// VendorClassMax is the maximum length of Lease.VendorClass. Boot firmware sends up to 33 octets.
+const VendorClassMax = 64
+
+// VendorClassOf returns the part of a vendor class that a lease stores, without a final NUL (V4-017).
+func VendorClassOf[T ~string | ~[]byte](sent T) string {
+	end := min(len(sent), VendorClassMax)
+	for end > 0 && sent[end-1] == 0 {
+		end--
+	}
+	return string(sent[:end])
 }
 
 // Hardware returns the Key of the hardware address, or the zero Key if there is none.

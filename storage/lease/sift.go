@@ -16,16 +16,17 @@ func (l *Lease) signature() Signature {
 	circuit, _ := RelayOption(l.RelayInfo, SubOptionCircuitID)
 	remote, _ := RelayOption(l.RelayInfo, SubOptionRemoteID)
 	return NameSignature(l.Hostname) | TextSignature(circuit) | TextSignature(remote) |
-		OctetsSignature(l.CHAddr) | OctetsSignature(cmp.Or(l.Client.DUID(), string(l.Client)))
+		OctetsSignature(l.CHAddr) | OctetsSignature(l.GUID()) |
+		OctetsSignature(cmp.Or(l.Client.DUID(), string(l.Client)))
 }
 
 // siftMax is the number of leases whose signatures one call of Sift tests.
 const siftMax = 8192
 
 // Sift appends the leases that fit wanted to found, in ascending order from address from. A lease has the
-// signatures of its host name, circuit ID, remote ID and hardware address, and of its DUID or else its Key.
-// Sift stops after a bounded amount of work, or when found is full. next is the address at which to continue,
-// or the zero Addr at the end.
+// signatures of its host name, circuit ID, remote ID, hardware address and GUID, and of its DUID or else its
+// Key. Sift stops after a bounded amount of work, or when found is full. next is the address at which to
+// continue, or the zero Addr at the end.
 func (t *Table) Sift(found []Lease, wanted Signatures, from netip.Addr) (_ []Lease, next netip.Addr) {
 	left := siftMax
 	for run := range t.leases.runs(from) {

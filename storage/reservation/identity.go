@@ -1,5 +1,11 @@
 package reservation
 
+import (
+	"slices"
+
+	"port67/storage/lease"
+)
+
 // KnownBy returns the first field that identifies the client of r. If there is none, it returns FieldHardware
 // as the field to fill in, because most clients are identified by their hardware address.
 func (r *Record) KnownBy() Field {
@@ -28,10 +34,12 @@ func (r *Record) Identities() (out []string) {
 		return []string{r.Place.Identity()}
 	}
 	for _, b := range r.Hardware {
-		out = append(out, HardwareIdentity(b))
+		out = append(out, CardIdentity(b))
 	}
 	for _, b := range r.ClientID {
-		out = append(out, ClientIDIdentity(b))
+		if id := ClientIDIdentity(b); !slices.Contains(out[:len(r.Hardware)], id) { // It may repeat a GUID.
+			out = append(out, id)
+		}
 	}
 	for _, b := range r.DUID {
 		out = append(out, DUIDIdentity(b))
@@ -43,6 +51,17 @@ func (r *Record) Identities() (out []string) {
 
 // HardwareIdentity returns the identity for an Ethernet address.
 func HardwareIdentity[T ~string | ~[]byte](b T) string { return "h" + string(b) }
+
+// IsGUID reports whether a hardware address of a reservation is the GUID of an InfiniBand port.
+func IsGUID(hardware []byte) bool { return len(hardware) == lease.GUIDLen }
+
+// CardIdentity returns the identity for a hardware address of a reservation.
+func CardIdentity(hardware []byte) string {
+	if IsGUID(hardware) {
+		return ClientIDIdentity(lease.GUIDKey(string(hardware)).Identifier())
+	}
+	return HardwareIdentity(hardware)
+}
 
 // ClientIDIdentity returns the identity for a client identifier.
 func ClientIDIdentity[T ~string | ~[]byte](b T) string { return "c" + string(b) }

@@ -162,7 +162,7 @@ func (r *Record) wrongValues() (string, Field) {
 			return fmt.Sprintf("%d values of %s: at most %d are allowed", len(of.values), of.kind, valuesMax), of.field
 		}
 		for i, v := range of.values {
-			if len(v) < of.min || len(v) > of.max {
+			if (len(v) < of.min || len(v) > of.max) && (of.field != FieldHardware || !IsGUID(v)) {
 				return fmt.Sprintf("%s has %d octets: it must have %d to %d", of.kind, len(v), of.min, of.max), of.field
 			}
 			if slices.ContainsFunc(of.values[:i], func(o []byte) bool { return string(o) == string(v) }) {

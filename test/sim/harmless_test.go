@@ -7,6 +7,7 @@ var harmless = []struct{ why, names string }{
 		"accounts and their tokens decide who may send a command, not what the command does",
 		"PutAccount DeleteAccount AddAPIToken RevokeAPIToken",
 	},
+	{"a vendor class is only stored for display", "Bind.VendorClass Extend.VendorClass"},
 	{"it only decides when a join token ends", "AddToken.Makers"},
 	{
 		"it only changes which address is chosen, which is played for Offer; an import chooses none",

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"port67/ops/importer"
+	"port67/storage/config"
 )
 
 // host is a dhcp-host, or a line of /etc/ethers.
@@ -86,8 +87,13 @@ func (h *host) word(w string) {
 }
 
 // canonical returns a hardware address or pattern in lower case, with two digits per octet, and without the
-// type of Ethernet.
+// type of Ethernet or InfiniBand.
 func canonical(mac string) string {
+	if rest, typed := strings.CutPrefix(mac, "20-"); typed {
+		if _, isGUID := config.ParseGUID(rest); isGUID {
+			mac = rest
+		}
+	}
 	parts := strings.Split(strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(mac), "01-"), "1-"), ":")
 	for i, part := range parts {
 		if len(part) == 1 && part != "*" {

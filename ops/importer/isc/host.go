@@ -120,7 +120,7 @@ func identify(p *statement, v *importer.Value) bool {
 	switch {
 	case identify6(p, v):
 		return true
-	case p.key() == "hardware" && p.word(1).is("ethernet"):
+	case p.key() == "hardware" && (p.word(1).is("ethernet") || p.word(1).is("infiniband")):
 		v.Set("hw-address", importer.NewText(p.Place, p.word(2).text))
 		return true
 	case p.key() == "uid", p.key() == "option" && p.word(1).is("dhcp-client-identifier"),

@@ -14,6 +14,7 @@ import (
 	"port67/ops/importer"
 	"port67/ops/importer/kea/expression"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // reservationIdentifiers maps Kea's reservation identifiers to ours.
@@ -58,6 +59,11 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 			wrong, todo = why, what
 			continue
 		}
+		if id.by == config.ByHardware && len(r.hardware[0]) == lease.GUIDLen {
+			t.changed(at, "the old server matches only clients that send this address in the field chaddr; here "+
+				"the GUID also matches a port that sends it in its client identifier, as RFC 4390 requires", "")
+			continue
+		}
 		t.taken(at)
 	}
 	if r.kinds() == nil {
@@ -98,6 +104,14 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 const eitherDeviceOrPlace = "a reservation is for either a device or a switch port here, so this " +
 	"identifier was left out"
 
+// cardIn returns the Ethernet address or the GUID in the value of hw-address.
+func cardIn(octets []byte) (card []byte, ok bool) {
+	if guid, ok := config.ParseGUID(config.FormatHardware(octets)); ok {
+		return guid, true
+	}
+	return octets, len(octets) == 6
+}
+
 // identify adds an identifier to r. If that is not possible, it returns the reason and the remedy.
 func (t *translator) identify(r *reservation, key string, by config.Identifier, text string,
 ) (why, todo string) {
@@ -123,10 +137,11 @@ func (t *translator) identify(r *reservation, key string, by config.Identifier, 
 		}
 		r.duid = append(r.duid, octets)
 	case by == config.ByHardware:
-		if len(octets) != 6 {
+		card, ok := cardIn(octets)
+		if !ok {
 			return "hw-address is not an Ethernet address", "reserve by client-id"
 		}
-		r.hardware = append(r.hardware, octets)
+		r.hardware = append(r.hardware, card)
 	case by == config.ByClientID:
 		r.clientID = append(r.clientID, octets)
 	case by == config.ByCircuitID:
@@ -359,8 +374,9 @@ func (t *translator) collectMembersAt(obj *node, counts bool) {
 		for _, name := range itemsOf(r, "client-classes") {
 			list := t.classes.assigned[name.text]
 			list.ipv6 = t.ipv6
-			if octets, err := parseOctets(textOf(r, "hw-address")); err == nil && len(octets) == 6 {
-				list.hardware = append(list.hardware, expression.TextLiteral(config.FormatHardware(octets)))
+			octets, err := parseOctets(textOf(r, "hw-address"))
+			if card, ok := cardIn(octets); err == nil && ok {
+				list.hardware = append(list.hardware, expression.TextLiteral(config.FormatHardware(card)))
 			}
 			if octets, err := parseOctets(textOf(r, "client-id")); err == nil && len(octets) > 1 {
 				list.clientIDs = append(list.clientIDs, expression.BytesLiteral(string(octets)))

@@ -17,7 +17,7 @@ import (
 	"port67/server/diag/search"
 	"port67/storage"
 	"port67/storage/config"
-	"port67/storage/configfile"
+	"port67/storage/lease"
 )
 
 const (
@@ -201,12 +201,14 @@ func ParsePrefix(field, words string) (netip.Prefix, error) {
 	return p, nil
 }
 
-// ParseHardware parses an Ethernet address in the notations of the configuration file. It refuses an IPv4
-// address with twelve digits, such as 192.168.100.200.
+// ParseHardware parses an Ethernet address or a GUID in the notations of the configuration file, in a place
+// that also accepts other texts. It refuses an IPv4 address with twelve digits, such as 192.168.100.200, and
+// a GUID with nothing but digits, which may be a name.
 func ParseHardware(text string) ([]byte, bool) {
-	b, err := configfile.ParseHardware(text)
-	if err != nil || len(b) != 6 {
-		return b, false
+	text = textfile.Trim(text)
+	b, err := config.ParseCard(text)
+	if err != nil || len(b) == lease.GUIDLen && len(text) == 2*lease.GUIDLen {
+		return nil, false
 	}
 	_, isAddress := search.Address(text)
 	return b, !isAddress

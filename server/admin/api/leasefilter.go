@@ -100,7 +100,7 @@ func (f *LeaseFilter) Match(l *lease.Lease, out *adminv1.Lease) bool {
 		return false
 	}
 	return f.Search.In(out.GetAddress(), out.GetClient(), out.GetHardwareAddress(), out.GetHostname(),
-		out.GetCircuitId(), out.GetRemoteId(), out.GetReservationName())
+		out.GetCircuitId(), out.GetRemoteId(), out.GetVendorClass(), out.GetReservationName())
 }
 
 // names reports whether l has the client and the host name of f.
@@ -151,12 +151,13 @@ func (b Backend) Seek(ctx context.Context, f *LeaseFilter, from netip.Addr) iter
 // regardless of the Key. The zero value matches all clients.
 type ClientSelector struct {
 	Key      lease.Key
-	Hardware string // raw octets
+	Hardware string // a hardware address or a GUID, as raw octets
 }
 
 // Is reports whether l belongs to the selected client. The zero selector matches every lease.
 func (c *ClientSelector) Is(l *lease.Lease) bool {
-	return *c == ClientSelector{} || l.Client.Is(c.Key) || c.Hardware != "" && l.CHAddr == c.Hardware
+	return *c == ClientSelector{} || c.Key != "" && l.Client.Is(c.Key) ||
+		c.Hardware != "" && lease.IsCard(c.Hardware, l.Client, l.CHAddr)
 }
 
 // clientForms lists the accepted ways to name a client, for error messages.
@@ -198,11 +199,19 @@ func ParseClient(field, words string) (c ClientSelector, err error) {
 			return c, nil
 		}
 	}
-	if b, ok := ParseHardware(words); ok {
+	if b, ok := ParseHardware(words); ok && len(b) != lease.GUIDLen {
 		return ClientSelector{lease.HardwareKey(Ethernet, b), string(b)}, nil
+	} else if ok {
+		c.Hardware = string(b)
 	}
 	if duid, err := config.ParseDUID(words); err == nil && len(duid) > duidTypeLen && duid[0] == 0 {
-		return ClientSelector{Key: lease.DUIDKey(duid)}, nil
+		c.Key = lease.DUIDKey(duid)
+		if guid, ok := config.ParseGUID(words); ok { // Many GUIDs begin like a DUID, so both are selected.
+			c.Hardware = string(guid)
+		}
+	}
+	if c != (ClientSelector{}) {
+		return c, nil
 	}
 	return c, ErrField(field, "%q is not a client: %s", words, clientForms)
 }

@@ -140,8 +140,10 @@ func (b Backend) LeaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instan
 		FromBackup:      l.Restored != lease.NotRestored && l.Status == lease.Bound && l.FreeFrom() > now,
 		CircuitId:       circuit,
 		RemoteId:        remote,
+		VendorClass:     lease.OctetsText(l.VendorClass),
 		RelayAgentInfo:  []byte(l.RelayInfo),
 		Duid:            hex.EncodeToString([]byte(l.Client.DUID())),
+		Guid:            config.FormatHardware([]byte(l.GUID())),
 	}
 	if iaid, ok := l.Client.IAID(); ok {
 		out.Iaid = &iaid

@@ -10,15 +10,18 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"port67/internal/feature"
 	"port67/internal/humanize"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
 	"port67/server/dhcp/classify"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
 	"port67/storage/configfile"
+	"port67/storage/lease"
 )
 
 // ListDeviceBlocks returns a page of the blocked devices.
@@ -78,6 +81,11 @@ func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDevice
 	t, err := s.targetOf(ctx, req.GetDevice())
 	if err != nil {
 		return nil, err
+	}
+	if !now.Compiled.ReadsGUIDs() && t.needsGUID() {
+		return nil, api.ErrRefusal("device", storage.Result{Refusal: storage.WrongLevel, Detail: fmt.Sprintf(
+			"blocking an InfiniBand port needs feature level %d: upgrade all nodes to this release, then run "+
+				"dhcpctl cluster upgrade finalize", feature.GUIDs)})
 	}
 	b := t.blockIn(now.Config)
 	isNew := b == nil
@@ -401,6 +409,16 @@ type target struct {
 	identifiers []deviceIdentifier // its cards, and the DUIDs that no other card uses
 	otherCards  []deviceIdentifier // they share an identifier with it, and may belong to another machine
 	known       *adminv1.Device
+}
+
+// needsGUID reports whether t is named by a GUID that the device does not send as its hardware address.
+func (t *target) needsGUID() bool {
+	id := t.identifiers[0]
+	inLease := func(l *adminv1.Lease) bool { return l.GetHardwareAddress() == id.String() }
+	inMessage := func(m *adminv1.LastMessage) bool { return m.GetHardwareAddress() == id.String() }
+	return id.kind == byHardware && len(id.value) == lease.GUIDLen &&
+		!slices.ContainsFunc(t.known.GetLeases(), inLease) &&
+		!slices.ContainsFunc(t.known.GetLastMessages(), inMessage)
 }
 
 // identifierIn returns the hardware address or the DUID that words spell out.

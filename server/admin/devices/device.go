@@ -87,7 +87,7 @@ func (s *Service) findDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	for _, part := range found.byPriority(now.Now, devicesMax) {
 		g.addMatches(part)
 	}
-	if len(g.all) == 0 && wanted.client != (api.ClientSelector{}) {
+	if len(g.all) == 0 && (wanted.client != (api.ClientSelector{}) || wanted.guid != "") {
 		g.add(wanted.identifiers())
 	}
 	shared := <-asked
@@ -212,7 +212,7 @@ type deviceIdentifier struct {
 type identifierKind uint8
 
 const (
-	byHardware identifierKind = iota
+	byHardware identifierKind = iota // also a GUID
 	byDUID
 	byClient
 	byPlace // a reservation for any device at a place
@@ -222,6 +222,9 @@ const (
 func leaseIdentifiers(l *lease.Lease) (traits []deviceIdentifier) {
 	if l.CHAddr != "" {
 		traits = append(traits, deviceIdentifier{byHardware, l.CHAddr})
+	}
+	if guid := l.GUID(); guid != "" && guid != l.CHAddr {
+		traits = append(traits, deviceIdentifier{byHardware, guid})
 	}
 	if duid := l.Client.DUID(); duid != "" {
 		traits = append(traits, deviceIdentifier{byDUID, duid})
@@ -241,7 +244,11 @@ func reservationIdentifiers(r *config.Reservation) (traits []deviceIdentifier) {
 		traits = append(traits, deviceIdentifier{byDUID, string(duid)})
 	}
 	for _, id := range r.ClientID {
-		traits = append(traits, deviceIdentifier{byClient, string(lease.ClientIDKey(id))})
+		key := lease.ClientIDKey(id)
+		if guid := lease.GUIDOf(key, ""); guid != "" {
+			traits = append(traits, deviceIdentifier{byHardware, guid})
+		}
+		traits = append(traits, deviceIdentifier{byClient, string(key)})
 	}
 	if len(traits) > 0 {
 		return traits
@@ -264,8 +271,8 @@ func reservationIdentifiers(r *config.Reservation) (traits []deviceIdentifier) {
 
 // identifiers returns the identifier of a device that is known only from the search text.
 func (w *deviceQuery) identifiers() []deviceIdentifier {
-	if w.client.Hardware != "" {
-		return []deviceIdentifier{{byHardware, w.client.Hardware}}
+	if card := cmp.Or(w.client.Hardware, w.guid); card != "" {
+		return []deviceIdentifier{{byHardware, card}}
 	}
 	if duid := w.client.Key.DUID(); duid != "" {
 		return []deviceIdentifier{{byDUID, duid}}

@@ -168,6 +168,8 @@ type messageBuilder struct {
 	clientID, agentInfo []byte
 	// iaid is the IAID from the request or, if that is 0, from the client's lease.
 	iaid uint32
+	// recalled is true if a message or a lease of the client is known.
+	recalled bool
 
 	assumed []string
 	giaddr  netip.Addr
@@ -370,7 +372,9 @@ func (d *messageBuilder) datagram6() (in server.Datagram, err error) {
 	if err != nil {
 		return in, err
 	}
-	in.Ingress.Hardware = string(hw)
+	if len(hw) != lease.GUIDLen { // A port shows its GUID only in its DUID.
+		in.Ingress.Hardware = string(hw)
+	}
 	m := dhcp6.Message{Type: dhcp6.Solicit, XID: 0x657870, ClientID: duid, IAs: []dhcp6.ReplyIA{
 		{Kind: dhcp6.IANA, IAID: d.iaid},
 	}}

@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/api"
@@ -122,7 +123,11 @@ func (d *messageBuilder) message(ciaddr netip.Addr) ([]byte, error) {
 // client writes the client's hardware address and client identifier.
 func (d *messageBuilder) client(m *draft) {
 	hw, err := hardwareOf(d.req.GetHardware())
-	if m.fail(err); len(hw) > 0 {
+	m.fail(err)
+	switch {
+	case len(hw) == lease.GUIDLen:
+		d.port(m, hw)
+	case len(hw) > 0:
 		m.HType, m.HLen = 1, byte(len(hw))
 		copy(m.CHAddr[:], hw)
 	}
@@ -140,8 +145,27 @@ func (d *messageBuilder) client(m *draft) {
 	}
 }
 
+// port describes the client as an InfiniBand port (RFC 4390 §2.1). A port that no node knows gets the client
+// identifier that Mellanox's firmware sends.
+func (d *messageBuilder) port(m *draft, guid []byte) {
+	m.HType = lease.HTypeInfiniBand
+	id, _ := config.ParseClientID(d.req.GetClientId()) // client reports the error.
+	if len(id) == 0 {
+		id = d.clientID
+	}
+	switch {
+	case len(id) == 0 && !d.recalled && d.req.GetMessage() != "bootp":
+		d.assumeClientID(lease.MellanoxKey(string(guid)), "firmware")
+	case lease.GUIDOf(lease.ClientIDKey(id), "") != string(guid):
+		m.HLen = byte(copy(m.CHAddr[:], guid))
+	}
+}
+
 // hardwareOf parses the field hardware of a request, which may be empty.
 func hardwareOf(text string) ([]byte, error) {
+	if guid, ok := config.ParseGUID(textfile.Trim(text)); ok {
+		return guid, nil
+	}
 	if hw, ok := api.ParseHardware(text); ok || text == "" {
 		return hw, nil
 	}
@@ -236,7 +260,7 @@ const explainXID = "exp\x00"
 // returns that message, or nil. Errors in the request are reported later, when the message is built.
 func (s *Explanations) recall(ctx context.Context, d *messageBuilder, of *device) *api.LastMessage {
 	req := d.req
-	hardware, _ := api.ParseHardware(req.GetHardware())
+	hardware, _ := hardwareOf(req.GetHardware())
 	var client lease.Key
 	if duid, err := config.ParseDUID(req.GetDuid()); err == nil {
 		client, hardware = lease.DUIDKey(duid), nil
@@ -247,7 +271,7 @@ func (s *Explanations) recall(ctx context.Context, d *messageBuilder, of *device
 		return nil
 	}
 	is := func(k lease.Key, chaddr string) bool {
-		return (client == "" || k.Is(client)) && (len(hardware) == 0 || chaddr == string(hardware))
+		return (client == "" || k.Is(client)) && (len(hardware) == 0 || lease.IsCard(string(hardware), k, chaddr))
 	}
 	q := lastseen.Query{Clients: []lease.Key{client}}
 	if client == "" {
@@ -268,12 +292,14 @@ func (s *Explanations) recall(ctx context.Context, d *messageBuilder, of *device
 	last := api.LatestMessage(list, ipv6)
 	located := d.relay != "" || d.link != "" || d.iface != "" || req.GetCiaddr() != ""
 	if last != nil {
+		d.recalled = true
 		d.follow(last, located)
 	}
 	if last != nil && (located || !last.Routed()) || located && client != "" {
 		return last
 	}
 	if l, ok := s.newestLease(leases, ipv6, is); ok {
+		d.recalled = true
 		d.followLease(&l, last != nil, located)
 	} else if six := api.LatestMessage(list, true); last == nil && !located && six != nil {
 		d.assumed = append(d.assumed, "DHCPv4, although only a DHCPv6 message of this device is known: to explain "+

@@ -30,6 +30,9 @@ func (s *Service) findMessages(ctx context.Context, w *deviceQuery) (found match
 		q.Address = w.unit.Addr
 	case w.clientID != "":
 		q.Words, q.Clients = w.part.Forms(), []lease.Key{w.clientID}
+		if w.guid != "" {
+			q.Hardware = []string{w.guid}
+		}
 	default:
 		q.Words = w.part.Forms()
 	}
@@ -43,7 +46,7 @@ func (s *Service) findMessages(ctx context.Context, w *deviceQuery) (found match
 			found.take(w, m, q.Is(&m.Details), func() bool {
 				circuit, remote := lease.RelayIDs(m.RelayInfo)
 				return w.part.Text.In(m.Hostname, m.SentNames[0], m.SentNames[1], circuit, remote,
-					config.FormatHardware([]byte(m.Hardware)))
+					config.FormatHardware([]byte(m.Hardware)), m.VendorClass)
 			})
 		}
 	}
@@ -107,7 +110,8 @@ func (s *Service) gatherMessages(ctx context.Context, g *deviceIndex, conf *conf
 // isCloneOf reports whether a DHCPv4 message comes from another machine with the device's client identifier.
 func (d *device) isCloneOf(m *api.LastMessage) bool {
 	return !m.IsIPv6() && m.Hardware != "" && d.identifier(byHardware) != "" &&
-		!slices.Contains(d.identifiers, deviceIdentifier{byHardware, m.Hardware})
+		!slices.Contains(d.identifiers, deviceIdentifier{byHardware, m.Hardware}) &&
+		lease.GUIDOf(m.Client, m.Hardware) == ""
 }
 
 // hasCloneAt reports whether l is the IPv4 lease of another machine with the device's client identifier. The

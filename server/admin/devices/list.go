@@ -15,6 +15,7 @@ import (
 	"port67/server/admin/api"
 	"port67/server/admin/reservationapi"
 	"port67/server/dhcp/outcome"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -73,6 +74,7 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 	for _, start := range page {
 		r.summarize(start, &d)
 		out := r.describe(&d)
+		out.CircuitId = s.circuitOf(&d)
 		resp.Devices = append(resp.Devices, out)
 		for t := range r.chain(start) {
 			if t.kind == reserved {
@@ -85,6 +87,19 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 	}
 	s.markBlocked(owners)
 	return resp, nil
+}
+
+// circuitOf returns the circuit ID of a device, as its lease or else its last message shows it.
+func (s *Service) circuitOf(d *summary) string {
+	var l lease.Lease
+	if d.place.kind == boundLease || d.place.kind == pastLease {
+		s.Cluster.Read(func(v storage.View) { l, _ = v.Lease(d.place.addr) })
+	}
+	if l.RelayInfo == "" && d.last != nil {
+		l.RelayInfo = d.last.RelayInfo
+	}
+	circuit, _ := lease.RelayIDs(l.RelayInfo)
+	return circuit
 }
 
 // markBlocked sets the field blocked of devices, which owners has by their reserved addresses.
@@ -168,7 +183,12 @@ func (f *deviceFilter) hasText(r *roster, d *summary) bool {
 				}
 			}
 		}
-		if f.hardware && t.by == byHardware && text.In(config.FormatHardware([]byte(t.id))) {
+		if t.vendor != 0 && text.In(r.vendors[t.vendor]) {
+			return true
+		}
+	}
+	for card := range r.cards(d) {
+		if f.hardware && text.In(config.FormatHardware([]byte(card))) {
 			return true
 		}
 	}
@@ -257,7 +277,9 @@ func (r *roster) describe(d *summary) *adminv1.ListedDevice {
 	for _, t := range slices.SortedFunc(r.addresses(d), byAddress) {
 		out.Addresses = append(out.Addresses, lease.FormatUnit(t.addr, t.bits))
 	}
+	out.VendorClass = r.vendors[d.place.vendor]
 	for t := range r.chain(d.start) {
+		out.VendorClass = cmp.Or(out.GetVendorClass(), r.vendors[t.vendor])
 		if record := r.extras[t.extra].record; record != nil {
 			for _, l := range record.Labels {
 				out.Labels[l.Key] = l.Value

@@ -64,6 +64,7 @@ type deviceQuery struct {
 	unit     api.Unit // zero if the text is not an address
 	client   api.ClientSelector
 	clientID lease.Key                      // the text as a client identifier without a prefix
+	guid     string                         // the text as a GUID; unlike client, it rules out no other meaning
 	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
 	part     api.Search
 	most     int           // the maximum number of matches of each kind
@@ -86,6 +87,10 @@ func parseDeviceQuery(words string) (*deviceQuery, error) {
 	if match, err := reservations.Match(words); err == nil {
 		w.reserved = match
 	}
+	if guid, ok := config.ParseGUID(words); ok {
+		w.asGUID(guid)
+		return w, nil
+	}
 	if u, err := api.ParseUnit("search", words); err == nil {
 		w.unit = u
 		return w, nil
@@ -98,6 +103,19 @@ func parseDeviceQuery(words string) (*deviceQuery, error) {
 	return w, nil
 }
 
+// asGUID completes a search for a GUID. The same digits may also be a DUID, a client identifier or a name.
+func (w *deviceQuery) asGUID(guid []byte) {
+	w.guid = string(guid)
+	if c, _ := api.ParseWholeClient(w.words); c.Key != "" {
+		w.clientID = c.Key
+	} else if id, err := config.ParseClientID(w.words); err == nil {
+		w.clientID = lease.ClientIDKey(id)
+	}
+	w.reserved = func(r *config.Reservation) bool {
+		return slices.Contains(reservationIdentifiers(r), deviceIdentifier{byHardware, w.guid})
+	}
+}
+
 // matchesExactly reports whether a lease matches the search exactly.
 func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
 	switch {
@@ -105,7 +123,8 @@ func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
 		return l.Addr == w.unit.Addr || l.Bits > 0 && api.UnitOf(l).Prefix().Contains(w.unit.Addr)
 	case w.client != (api.ClientSelector{}):
 		return w.client.Is(l)
-	case w.part.Names(l.Hostname), w.clientID != "" && l.Client == w.clientID:
+	case w.part.Names(l.Hostname), w.clientID != "" && l.Client.Is(w.clientID),
+		w.guid != "" && lease.IsCard(w.guid, l.Client, l.CHAddr):
 		return true
 	}
 	return w.part.Is(lease.RelayIDs(l.RelayInfo))
@@ -115,7 +134,7 @@ func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
 func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
 	return w.part.In(l.Hostname, lease.FormatUnit(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
-		l.Client.String(), circuit, remote)
+		l.Client.String(), circuit, remote, l.VendorClass)
 }
 
 // matchSet collects search results.

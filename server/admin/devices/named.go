@@ -3,6 +3,7 @@ package devices
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -41,6 +42,11 @@ func (r *roster) find(field string, prefer preference, texts ...string) ([]summa
 	}
 	for d := range r.all(false) {
 		note(d, d.key())
+		for card := range r.cards(d) {
+			if card != d.identity.id {
+				note(d, config.FormatHardware([]byte(card)))
+			}
+		}
 		for name := range r.names(d) {
 			note(d, search.Fold(name))
 		}
@@ -359,9 +365,12 @@ func (s *Service) changesFor(r *roster, d *summary, labels map[string]string,
 		return nil, "is in no configured subnet: add its subnet first"
 	}
 	made := &adminv1.Reservation{Subnet: sub.Prefix.String(), Name: d.name, Labels: labels}
-	if d.hardware() != "" {
+	switch {
+	case len(d.hardware()) == lease.GUIDLen && !r.now.Compiled.ReadsGUIDs():
+		made.ClientId = []string{hex.EncodeToString(lease.GUIDKey(d.hardware()).Identifier())}
+	case d.hardware() != "":
 		made.Hardware = []string{d.key()}
-	} else {
+	default:
 		made.ClientId = []string{strings.TrimPrefix(d.key(), "id:")}
 	}
 	if d.state == adminv1.DeviceState_DEVICE_STATE_WITH_ADDRESS && d.place.bits == 0 {

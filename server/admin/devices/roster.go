@@ -47,9 +47,11 @@ type roster struct {
 	traces  []trace  // first those of the leases, by ascending address
 	leases  int      // the number of traces of leases
 	extras  []extra  // the first is unused
+	vendors []string // the vendor classes of the traces; the first is empty
 
-	index map[uint64]int32 // a trace by the hash of an identifier, while the roster is built
-	seed  maphash.Seed
+	index       map[uint64]int32 // a trace by the hash of an identifier, while the roster is built
+	seed        maphash.Seed
+	vendorIndex map[string]int32 // into vendors, while the roster is built
 }
 
 // trace is a lease, a reservation or a message of a device. There may be millions, so it is small.
@@ -60,6 +62,7 @@ type trace struct {
 	first    int32  // a trace that is nearer to the start of the chain, or this trace at the start
 	next     int32  // 0 at the end of the chain
 	extra    int32
+	vendor   int32 // an index into vendors
 	by       identifierKind
 	kind     traceKind
 	bits     uint8
@@ -80,6 +83,7 @@ type extra struct {
 	scopedReservation
 	message *api.LastMessage
 	waiting *waiting.Device
+	guid    string // of a client that also sends another hardware address, as the firmware of some ports does
 }
 
 // roster returns the devices according to this node's copy of the state.
@@ -145,6 +149,8 @@ func (s *Service) buildRoster(now configs.State, leases iter.Seq[lease.Lease], c
 		r.records, size = v.Reservations().Revision, count+v.Reservations().Len()
 	})
 	r.traces, r.index = make([]trace, 0, size+size/16), make(map[uint64]int32, size)
+	r.vendors = []string{""}
+	r.vendorIndex = map[string]int32{}
 	s.addLeases(r, leases)
 	s.addReservations(r)
 	h := heard()
@@ -153,7 +159,19 @@ func (s *Service) buildRoster(now configs.State, leases iter.Seq[lease.Lease], c
 	}
 	r.addVictims(h.victims)
 	r.missing, r.index = h.missing, nil
+	r.vendorIndex = nil
 	return r
+}
+
+// vendorOf returns the index of a vendor class in r.vendors, to which it adds the class if necessary.
+func (r *roster) vendorOf(class string) int32 {
+	i, known := r.vendorIndex[class]
+	if !known && class != "" {
+		i = int32(len(r.vendors))
+		r.vendorIndex[class] = i
+		r.vendors = append(r.vendors, lease.OctetsText(class))
+	}
+	return i
 }
 
 // addLeases adds the leases. Reading and indexing take equally long, so they run at the same time.
@@ -161,6 +179,7 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 	type held struct {
 		trace
 		client lease.Key
+		class  string
 	}
 	epoch := s.Cluster.Wall(r.now.Now).Unix() - int64(r.now.Now)
 	dates, dated := s.Calendar()
@@ -182,7 +201,7 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 			case status == lease.Bound:
 				t.kind = boundLease
 			}
-			if batch = append(batch, held{t, l.Client}); len(batch) == 8*api.ScanLen {
+			if batch = append(batch, held{t, l.Client, l.VendorClass}); len(batch) == 8*api.ScanLen {
 				full <- batch
 				batch = <-empty
 			}
@@ -191,6 +210,7 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 	}()
 	for batch := range full {
 		for i := range batch {
+			batch[i].vendor = r.vendorOf(batch[i].class)
 			r.addClient(batch[i].trace, batch[i].id, batch[i].client)
 		}
 		empty <- batch[:0]
@@ -200,10 +220,20 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 
 // addClient adds a trace of a client. Two machines with one client identifier are two devices.
 func (r *roster) addClient(t trace, hardware string, client lease.Key) {
-	var room [2]deviceIdentifier
+	var room [3]deviceIdentifier
 	ids := room[:0]
 	if hardware != "" {
 		ids = append(ids, deviceIdentifier{byHardware, hardware})
+	}
+	if guid := lease.GUIDOf(client, hardware); guid != "" && guid != hardware {
+		ids = append(ids, deviceIdentifier{byHardware, guid})
+		if hardware != "" && t.extra == 0 {
+			t.extra = int32(len(r.extras))
+			r.extras = append(r.extras, extra{})
+		}
+		if hardware != "" {
+			r.extras[t.extra].guid = guid
+		}
 	}
 	if duid := client.DUID(); duid != "" && (hardware == "" || client.IsIA()) {
 		ids = append(ids, deviceIdentifier{byDUID, duid})
@@ -306,6 +336,7 @@ func (r *roster) addMessage(m *api.LastMessage) {
 		if servedWithoutQuorum(m) && (!known || r.traces[i].kind != boundLease) {
 			t.kind, t.addr = boundLease, m.Leases[0].Addr
 		}
+		t.vendor = r.vendorOf(lease.VendorClassOf(m.VendorClass))
 		r.extras = append(r.extras, extra{message: m})
 		r.addClient(t, m.Hardware, m.Client)
 		// No lease connects such a client to its reservation by client-id.
@@ -321,8 +352,9 @@ func (r *roster) addMessage(m *api.LastMessage) {
 
 func (r *roster) addVictims(victims []waiting.Device) {
 	for _, d := range waiting.Distinct(victims) {
-		r.addClient(trace{kind: message, extra: int32(len(r.extras))}, d.Hardware, d.Key)
+		t := trace{kind: message, extra: int32(len(r.extras))}
 		r.extras = append(r.extras, extra{waiting: &d})
+		r.addClient(t, d.Hardware, d.Key)
 	}
 }
 
@@ -445,6 +477,18 @@ func (r *roster) addresses(d *summary) iter.Seq[*trace] {
 	}
 }
 
+// cards yields the hardware addresses and the GUIDs of a device as raw octets, some of them repeatedly.
+func (r *roster) cards(d *summary) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for t := range r.chain(d.start) {
+			guid := r.extras[t.extra].guid
+			if t.by == byHardware && !yield(t.id) || guid != "" && !yield(guid) {
+				return
+			}
+		}
+	}
+}
+
 // names yields all names of a device, some of which may be empty.
 func (r *roster) names(d *summary) iter.Seq[string] {
 	return func(yield func(string) bool) {
@@ -548,7 +592,7 @@ func (e *excerpt) selects(r *roster, d *summary) bool {
 		}
 	}
 	for t := range r.chain(d.start) {
-		if e.has(deviceIdentifier{t.by, t.id}) {
+		if e.has(deviceIdentifier{t.by, t.id}) || e.has(deviceIdentifier{byHardware, r.extras[t.extra].guid}) {
 			return true
 		}
 	}

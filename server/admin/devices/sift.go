@@ -23,7 +23,7 @@ func (id deviceIdentifier) signature() lease.Signature {
 // address.
 func (w *deviceQuery) signatures() (all lease.Signatures) {
 	for _, id := range leaseIdentifiers(&lease.Lease{
-		CHAddr: w.client.Hardware, Client: cmp.Or(w.client.Key, w.clientID),
+		CHAddr: cmp.Or(w.client.Hardware, w.guid), Client: cmp.Or(w.client.Key, w.clientID),
 	}) {
 		all.Add(id.signature())
 	}

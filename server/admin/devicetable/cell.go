@@ -14,6 +14,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/reservationapi"
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/option"
 )
 
@@ -133,8 +134,8 @@ func takeAddress(to *adminv1.Reservation, cell string) error {
 		}
 		cell = p.Addr().String()
 	}
-	a, err := netip.ParseAddr(strings.Trim(cell, "[]()"))
-	if err == nil && a.Zone() == "" {
+	a, ok := config.ParseAddress(strings.Trim(cell, "[]()"))
+	if ok && a.Zone() == "" {
 		to.Address = a.Unmap().String()
 		return nil
 	}
@@ -158,11 +159,12 @@ func isAddress(cell string) bool {
 	if len(cell) < 3 || len(cell) > 50 {
 		return false
 	}
-	a, err := netip.ParseAddr(strings.Trim(cell, "[]()"))
-	if err != nil && strings.Contains(cell, "/") {
-		_, err = netip.ParsePrefix(cell)
+	a, ok := config.ParseAddress(strings.Trim(cell, "[]()"))
+	if !ok && strings.Contains(cell, "/") {
+		_, err := netip.ParsePrefix(cell)
+		return err == nil
 	}
-	return err == nil && a.Zone() == ""
+	return ok && a.Zone() == ""
 }
 
 // subnetOf parses a prefix, a Windows scope ID, or a name.
@@ -183,10 +185,10 @@ var damaged = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 const whyDamaged = "the spreadsheet treated the value as a number and lost digits: format the column as " +
 	"text, and enter the value again, with colons"
 
-// hardwareOf parses an Ethernet address with any of the common separators.
+// hardwareOf parses an Ethernet address or a GUID with any of the common separators.
 func hardwareOf(word string) (string, error) {
 	const octets = 6
-	b, err := config.ParseHardware(word)
+	b, err := config.ParseCard(word)
 	digits := strings.Trim(word, "0123456789") == ""
 	switch {
 	case damaged.MatchString(word):
@@ -194,21 +196,28 @@ func hardwareOf(word string) (string, error) {
 	case digits && len(word) < 2*octets:
 		return "", fmt.Errorf("%q has %d digits instead of 12, because a spreadsheet removed the leading "+
 			"zeros: format the column as text, and enter the value again, with colons", word, len(word))
-	case err != nil || len(b) != octets:
+	case err != nil:
 		return "", fmt.Errorf("%.80q is not a hardware address: use the form 02:67:00:00:00:01", word)
-	case strings.Trim(string(b), "\x00") == "", bytes.Count(b, []byte{0xff}) == octets:
+	case strings.Trim(string(b), "\x00") == "", bytes.Count(b, []byte{0xff}) == len(b):
 		return "", fmt.Errorf(
 			"%s is not the address of a device: remove the row, and exclude its IP address from the pools", word)
 	}
 	return config.FormatHardware(b), nil
 }
 
-// isHardware reports whether a cell has only hardware addresses.
+// isHardware reports whether a cell has only hardware addresses, whatever its heading. Serial numbers and
+// dates can have as many digits as a GUID, so a GUID must look as ibstat or ip link prints it.
 func isHardware(cell string) bool {
 	if len(cell) < len("2:0:0:0:0:1") || len(cell) > CellMax {
 		return false
 	}
-	_, err := add(nil, cell, hardwareOf)
+	_, err := add(nil, cell, func(word string) (string, error) {
+		_, isGUID := config.ParseGUID(word)
+		if isGUID && !strings.HasPrefix(word, "0x") && strings.Count(word, ":") < lease.GUIDLen-1 {
+			return "", ErrNoTable
+		}
+		return hardwareOf(word)
+	})
 	return err == nil
 }
 

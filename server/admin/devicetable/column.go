@@ -44,7 +44,8 @@ func kindOf(heading string) string {
 		return fieldSubnet
 	case "mac", "macaddress", "macaddr", "hardware", "hardwareaddress", "hwaddress", "hwaddr", "ethernet",
 		"ethernetaddress", "physicaladdress", "chaddr", "lanmac", "wiredmac", "wlanmac", "wifimac",
-		"ethernetmac", "nicmac", "macadresse", "hardwareadresse", "adressemac", "direcciónmac", "indirizzomac":
+		"ethernetmac", "nicmac", "macadresse", "hardwareadresse", "adressemac", "direcciónmac", "indirizzomac",
+		"portguid":
 		return fieldHardware
 	case "clientid", "clientidentifier", "uniqueid", "dhcpclientidentifier", "dhcpclientid", "option61",
 		"eindeutigeid", "eindeutigekennung", "clientkennung", "idunique":
@@ -185,13 +186,17 @@ const infobloxMark = "EA-"
 func columnsOf(headings []string) []Column {
 	infoblox := len(headings) > 0 && isInfoblox(headings[0])
 	out, windows := make([]Column, len(headings)), isWindows(headings)
+	leases := isLeaseList(headings)
 	for i, cell := range headings {
 		cell = csvfile.Unguard(cell)
 		plain := plainHeading(cell)
 		c := Column{Name: cell, index: i, fits: kindOf(plain), exact: true, kind: fieldLabels, Label: cell}
 		key, marked := cutMark(cell, labelMark)
 		own, added := cutMark(cell, infobloxMark)
+		ofLease, isListed := leaseKind(cell)
 		switch {
+		case leases && isListed:
+			c.fits, c.kind = ofLease, fieldNobody
 		case marked:
 			c.fits, c.Label, c.named = "", key, true
 		case infoblox && added:

@@ -11,6 +11,7 @@
 //	text.go      the limits of text from outside
 //	whole.go     the stricter rules for a table whose missing rows are removed
 //	infoblox.go  the kinds of rows in an export of Infoblox
+//	leases.go    the rows of a list of leases that give reservations
 //	write.go     reservations → a table that Read accepts
 //	config.go    the configuration of another server → reservations
 //
@@ -72,6 +73,9 @@ type Options struct {
 	Used []string
 	// Stored reports whether a record that the table may change has a label. It may be nil.
 	Stored func(key string) bool
+	// Reserved reports whether an address or a prefix has a reservation that a list of leases must leave alone.
+	// It may be nil.
+	Reserved func(unit string) bool
 	// Earlier is nil unless the table is that of a source. It requires Stored.
 	Earlier Earlier
 }
@@ -88,6 +92,7 @@ type Reader struct {
 	found    []bool // by the index in opt.Named
 	sections map[string]*section
 	hosts    infobloxHosts
+	leases   *leaseList // nil unless the table is a list of leases
 	counts   []count
 }
 
@@ -133,6 +138,9 @@ func Open(file []byte, o Options) (r *Reader, err error) {
 		return r, r.openInfoblox()
 	case r.Headed:
 		err = r.addSection("", columnsOf(r.head.headings), r.head.width)
+		if err == nil && isLeaseList(r.head.headings) {
+			r.openLeases()
+		}
 	case r.head.width > columnsMax:
 		err = errTooWide
 	default:
@@ -178,6 +186,8 @@ func (r *Reader) Each(yield func(Row, *Layout) error) error {
 			r.skip(s.Number, "it begins with #", "they begin with #")
 		case r.head.infoblox:
 			err = r.infobloxRow(s, yield)
+		case r.leases != nil:
+			err = r.leaseRow(s, yield)
 		default:
 			err = r.row(r.sections[""], s, nil, yield)
 		}
@@ -187,6 +197,7 @@ func (r *Reader) Each(yield func(Row, *Layout) error) error {
 	}
 	r.Ended, r.text = end != 0, csvfile.Text{}
 	r.head, r.hosts = head{}, infobloxHosts{} // They refer to the text.
+	r.leases = nil
 	for _, c := range r.counts {
 		if c.n == 1 {
 			r.Remarks = append(r.Remarks, fmt.Sprintf("1 row %s: row %d", c.one, c.first))

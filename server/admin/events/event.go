@@ -279,7 +279,7 @@ func (f *subscriber) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 		return false
 	}
 	return f.filter.Search.In(e.GetAddress(), e.GetClient(), e.GetHardwareAddress(), e.GetHostname(),
-		e.GetCircuitId(), e.GetRemoteId())
+		e.GetCircuitId(), e.GetRemoteId(), e.GetVendorClass())
 }
 
 // sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
@@ -342,6 +342,7 @@ func (s *Service) expired(l *lease.Lease) history.Entry {
 		Event: history.Event{
 			What: history.Expired, Addr: l.Addr, Bits: l.Bits, Client: l.Client, HType: l.HType, CHAddr: l.CHAddr,
 			Hostname: l.Hostname, RelayInfo: l.RelayInfo, AckedTime: l.AckedTime, Start: start, Booked: l.Booked,
+			VendorClass: l.VendorClass,
 		},
 	}
 }

@@ -123,6 +123,7 @@ func EventOf(e *history.Entry) *adminv1.LeaseEvent {
 		StartTime:       api.TimeOf(wallOf(e, e.Start)), BookedTime: api.TimeOf(wallOf(e, e.Booked)),
 		Permanent: e.Booked == lease.Never, CircuitId: circuit, RemoteId: remote,
 		RelayAgentInfo: []byte(e.RelayInfo), Author: e.Author, LogIndex: e.Index,
+		VendorClass: lease.OctetsText(e.VendorClass),
 	}
 	if e.AckedTime != 0 {
 		out.LeaseTime = api.SecondsOf(e.AckedTime)

@@ -168,6 +168,7 @@ func searchedFields(out *adminv1.Lease, l *lease.Lease, names reservationNames) 
 	out.Address, out.Client = lease.FormatUnit(l.Addr, l.Bits), l.Client.String()
 	out.HardwareAddress, out.Hostname = config.FormatHardware([]byte(l.CHAddr)), l.Hostname
 	out.CircuitId, out.RemoteId = lease.RelayIDs(l.RelayInfo)
+	out.VendorClass = lease.OctetsText(l.VendorClass)
 	out.ReservationName = names.of(l)
 }
 

@@ -1,12 +1,11 @@
 package reservationapi
 
 import (
-	"fmt"
 	"strings"
 
 	"port67/internal/textfile"
 	"port67/storage/config"
-	"port67/storage/configfile"
+	"port67/storage/reservation"
 )
 
 // AddIdentifier parses a value of the API for list, which is a field of e.
@@ -14,9 +13,7 @@ func (e *Entry) AddIdentifier(list *[][]byte, value string) (err error) {
 	var b []byte
 	switch duid, isDUID := strings.CutPrefix(textfile.Trim(value), DUIDMark); {
 	case list == &e.Hardware:
-		if b, err = configfile.ParseHardware(value); err != nil || len(b) != 6 {
-			err = fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", value)
-		}
+		b, err = config.ParseCard(textfile.Trim(value))
 	case list == &e.ClientID && isDUID:
 		list = &e.DUID
 		duid, _, _ = strings.Cut(duid, "/") // A client's key ends with its identity association.
@@ -28,4 +25,23 @@ func (e *Entry) AddIdentifier(list *[][]byte, value string) (err error) {
 	}
 	*list = append(*list, b)
 	return err
+}
+
+// IdentifiersOf returns the values of hardware and client_id by which a reservation can name the client of a
+// lease. client and address are the fields client and hardware_address of the lease. Either result may be
+// empty.
+func IdentifiersOf(client, address string) (hardware, clientID string) {
+	if id, ok := strings.CutPrefix(client, "id:"); ok {
+		clientID = id
+	} else if strings.HasPrefix(client, DUIDMark) { // A reservation applies to a machine, regardless of its IAs.
+		clientID, _, _ = strings.Cut(client, "/")
+	}
+	card, err := config.ParseCard(address)
+	otherType := strings.HasPrefix(client, "hw:") && !strings.HasPrefix(client, "hw:1:")
+	switch {
+	case err != nil:
+	case reservation.IsGUID(card) && clientID == "", !reservation.IsGUID(card) && !otherType:
+		hardware = address
+	}
+	return hardware, clientID
 }

@@ -59,6 +59,7 @@ func (s *Service) ImportReservations(ctx context.Context, req *adminv1.ImportRes
 	if err != nil {
 		return nil, err
 	}
+	options.Reserved = s.isReserved
 	if err := memory.parsing(ctx, req.GetTable()); err != nil {
 		return nil, err
 	}
@@ -72,7 +73,19 @@ func (s *Service) ImportReservations(ctx context.Context, req *adminv1.ImportRes
 		return nil, cmp.Or(ctx.Err(), api.ErrField("table", "%v", err))
 	}
 	p.make()
+	s.judgeFileRows(ctx, p)
 	return s.carryOut(ctx, p, req)
+}
+
+// isReserved reports whether a reservation has an address or a prefix.
+func (s *Service) isReserved(unit string) (is bool) {
+	a := api.StartOf(unit)
+	s.Cluster.Read(func(v storage.View) {
+		if sub, ok := v.Config().SubnetOf(a); ok {
+			_, is = sub.ReservationAt(a)
+		}
+	})
+	return is
 }
 
 // columnsMax is the maximum number of named columns.
@@ -124,7 +137,8 @@ func (s *Service) carryOut(ctx context.Context, p *sheetPlan, req *adminv1.Impor
 		return nil, err
 	}
 	resp, steps := p.response(), p.steps()
-	if resp.Steps = int32(len(steps)); !req.GetValidateOnly() {
+	resp.Steps = int32(len(steps) + min(1, len(p.fileRows())))
+	if !req.GetValidateOnly() {
 		if req.GetPlan() != "" && req.GetPlan() != resp.GetPlan() {
 			return nil, api.ErrState("PLAN", "table", "reservations have changed since the table was checked, so "+
 				"the result would be different: check the table again")
@@ -133,7 +147,10 @@ func (s *Service) carryOut(ctx context.Context, p *sheetPlan, req *adminv1.Impor
 			return nil, api.ErrField("table", "%d rows are refused, starting with %s: correct them, or import only "+
 				"the others", n, p.firstRefused())
 		}
-		if err := s.changeInSteps(ctx, p, steps); err != nil {
+		if err := s.addToFile(ctx, p.fileRows(), false); err != nil {
+			return nil, err
+		}
+		if err := s.changeInSteps(ctx, p, steps, len(p.fileRows())); err != nil {
 			return nil, err
 		}
 	}
@@ -150,9 +167,9 @@ func (s *Service) carryOut(ctx context.Context, p *sheetPlan, req *adminv1.Impor
 	return resp, nil
 }
 
-// changeInSteps applies each step as one command.
-func (s *Service) changeInSteps(ctx context.Context, p *sheetPlan, steps [][]*sheetRow) error {
-	done := 0
+// changeInSteps applies each step as one command. done counts the reservations that were changed before.
+func (s *Service) changeInSteps(ctx context.Context, p *sheetPlan, steps [][]*sheetRow, done int) error {
+	all := done + len(slices.Concat(steps...))
 	for _, step := range steps {
 		made, err := s.commitRecords(ctx, p.book, p.changesOf(step), "")
 		if err != nil {
@@ -160,7 +177,7 @@ func (s *Service) changeInSteps(ctx context.Context, p *sheetPlan, steps [][]*sh
 				return err
 			}
 			return fmt.Errorf("%d of %d reservations were changed before this error; import the table again for the "+
-				"others: %w", done, len(slices.Concat(steps...)), err)
+				"others: %w", done, all, err)
 		}
 		for i, one := range made {
 			step[i].made, step[i].chosen = one.Number, one.Address
@@ -244,7 +261,8 @@ func pack(groups [][]*sheetRow, size int) (out [][]*sheetRow) {
 // result changes. The hash does not cover addresses that the cluster chooses.
 func (p *sheetPlan) response() *adminv1.ImportReservationsResponse {
 	resp := &adminv1.ImportReservationsResponse{
-		Remarks: slices.Concat(p.table.Remarks, p.scriptless, p.waitWarnings(), p.scriptWarnings()),
+		Remarks: slices.Concat(p.table.Remarks, p.fileRemarks(), p.scriptless, p.waitWarnings(),
+			p.scriptWarnings()),
 		Skipped: int32(p.table.Skipped),
 	}
 	for _, c := range p.table.Columns {

@@ -367,7 +367,7 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 // the configuration file. With newCard, that may be the reservation in the other IP version: the response
 // warns of it, and scripts change the two one after the other.
 func (s *Service) checkUnique(key, in string, r *reservation.Record, newCard bool) error {
-	if _, err := netip.ParseAddr(textfile.Trim(key)); err == nil {
+	if _, ok := config.ParseAddress(textfile.Trim(key)); ok {
 		return nil
 	}
 	conf, book := s.inForce()
@@ -389,7 +389,7 @@ func liesIn(r *reservation.Record, subnet netip.Prefix) bool { return placeOf(r)
 // candidates returns the records that may match key. It uses an index for an address or the identifier of a
 // device, and returns all records for any other key.
 func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
-	if a, err := netip.ParseAddr(textfile.Trim(key)); err == nil {
+	if a, ok := config.ParseAddress(textfile.Trim(key)); ok {
 		return func(yield func(reservation.Record) bool) {
 			if r, ok := b.At(a); ok {
 				yield(r)
@@ -397,7 +397,7 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 		}
 	}
 	if hw, ok := api.ParseHardware(textfile.Trim(key)); ok {
-		return slices.Values(b.Having(reservation.HardwareIdentity(hw)))
+		return slices.Values(b.Having(reservation.CardIdentity(hw)))
 	}
 	switch kind, said, _ := strings.Cut(configfile.TrimValue(key), ":"); kind { // Match has checked the value.
 	case "id", string(config.ByClientID):

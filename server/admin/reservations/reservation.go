@@ -282,11 +282,7 @@ func (s *Service) revise(ctx context.Context, expected *uint64, comment string, 
 
 // edited returns a copy of a configuration and its text, with the change that f makes.
 func edited(now configs.Next, f func(*config.Config) (configfile.Edit, error)) (configs.Next, error) {
-	octets, err := now.Config.Marshal()
-	if err != nil {
-		return configs.Next{}, err
-	}
-	c, err := config.Unmarshal(octets)
+	c, err := copyOf(now.Config)
 	if err != nil {
 		return configs.Next{}, err
 	}
@@ -299,6 +295,15 @@ func edited(now configs.Next, f func(*config.Config) (configfile.Edit, error)) (
 	}
 	source, err := change.Rewrite(now.Source, now.Config, c)
 	return configs.Next{Config: c, Source: source}, err
+}
+
+// copyOf returns a copy of c that shares no memory with c.
+func copyOf(c *config.Config) (*config.Config, error) {
+	octets, err := c.Marshal()
+	if err != nil {
+		return nil, err
+	}
+	return config.Unmarshal(octets)
 }
 
 // scopeFor returns the scope of a new reservation: the subnet that it names, or else that of its address.

@@ -16,7 +16,7 @@ import (
 // another kind of identifier.
 func Match(key string) (func(*config.Reservation) bool, error) {
 	key = configfile.TrimValue(key)
-	if a, err := netip.ParseAddr(key); err == nil {
+	if a, ok := config.ParseAddress(key); ok {
 		return func(r *config.Reservation) bool { return r.Address == a }, nil
 	}
 	if p, err := netip.ParsePrefix(key); err == nil {

@@ -55,7 +55,7 @@ func withCard(c *config.Config, book *reservation.Book, cards [][]byte) (found [
 		}
 	}
 	for _, card := range cards {
-		for _, r := range book.Having(reservation.HardwareIdentity(card)) {
+		for _, r := range book.Having(reservation.CardIdentity(card)) {
 			add(config.FromRecord(&r))
 		}
 	}

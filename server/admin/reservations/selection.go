@@ -109,7 +109,7 @@ func (only *selection) records(book *reservation.Book, from reservation.Cursor) 
 		}
 	case len(id) > 0:
 		found = slices.Concat(
-			book.Having(reservation.HardwareIdentity(id)), book.Having(reservation.ClientIDIdentity(id)),
+			book.Having(reservation.CardIdentity(id)), book.Having(reservation.ClientIDIdentity(id)),
 			book.Having(reservation.DUIDIdentity(id)),
 			book.Having(reservation.RelayIdentity{Circuit: string(id)}.Identity()))
 	case only.byName:

@@ -83,7 +83,7 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []blocked.Block) {
 			own.Load(r.planned())
 			f.blocks = in.All(v, &own)
 		}
-		if gone && r.result != unchanged && len(f.blocks) == 1 { // Only the file has prefixes, and does not change.
+		if gone && r.result != unchanged && !r.inFile && len(f.blocks) == 1 { // Only the file has prefixes.
 			s := p.declarationOf(r)
 			s.AmongReplacements = replaces
 			f.covered = f.blocks[0].CoveredBy(v, s)
@@ -140,7 +140,7 @@ func (p *sheetPlan) leftBehind() (warnings []string) {
 		var others []*config.Reservation
 		for _, card := range lacking(made.Hardware, p.oldOf(r).Hardware) {
 			others = append(others, inFile[string(card)]...)
-			for _, o := range p.book.Having(reservation.HardwareIdentity(card)) {
+			for _, o := range p.book.Having(reservation.CardIdentity(card)) {
 				if !p.claimed[o.Number] && (p.source == nil || o.Source != p.source.Name) {
 					others = append(others, config.FromRecord(&o))
 				}

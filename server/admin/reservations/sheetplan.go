@@ -58,6 +58,7 @@ type sheetRow struct {
 	result     adminv1.ImportedRowResult
 
 	waits   bool
+	inFile  bool // the row adds a reservation to the configuration file, and has no record
 	damaged bool // the row has a problem that concerns no single column
 }
 
@@ -201,7 +202,7 @@ func (p *sheetPlan) make() {
 func (p *sheetPlan) todo() (out []*sheetRow) {
 	for _, had := range [...]bool{true, false} {
 		for _, r := range p.rows {
-			if r.result != unchanged && r.result != refused && !r.waits && had == (r.old != 0) {
+			if r.result != unchanged && r.result != refused && !r.waits && !r.inFile && had == (r.old != 0) {
 				out = append(out, r)
 			}
 		}
@@ -406,6 +407,10 @@ func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 func (p *sheetPlan) compare(r *sheetRow) {
 	said, old := r.said(), p.oldOf(r)
 	if r.old == 0 && p.isConfigured(r, said) {
+		return
+	}
+	if r.old == 0 && belongsInFile(said) {
+		r.result, r.inFile = added, true
 		return
 	}
 	before, after := &adminv1.Reservation{}, said

@@ -112,7 +112,7 @@ const card = (title, pairs) => pairs.some(([, value]) => value) && el("section",
 
 const identity = (d) => [["Name", d.name], ["Sent name", d.sent_name !== d.name && d.sent_name], ["Host name", d.hostname !== d.name && d.hostname],
   ["Hardware address", mono(d.hardware_address)], ["Manufacturer", d.manufacturer], ["DUID", mono(d.duid)], ["Client ID", d.client.startsWith("id:") && mono(d.client.slice(3))],
-  ["Vendor class", [...new Set(d.last_messages.map((m) => m.vendor_class).filter(Boolean))].join("; ")]];
+  ["Vendor class", [...new Set((d.last_messages.some((m) => m.vendor_class) ? d.last_messages : d.leases).map((m) => m.vendor_class).filter(Boolean))].join("; ")]];
 
 /** network says where the device is in the IP version of a forecast. Without an address, it lists the pools of the device's link. */
 function network(d, f) {

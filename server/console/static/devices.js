@@ -3,7 +3,7 @@ import { all, get, may, post, query } from "./api.js";
 import { reasonOf } from "./blocked.js";
 import { ago, ask, count, el, field, fill, many, problem, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
-import { labeled, warned } from "./reservations.js";
+import { labeled, relayValue, warned } from "./reservations.js";
 import { mayIn } from "./rights.js";
 import { allSubnets, remember, search, subnetChoice } from "./search.js";
 import { dense, remoteTable } from "./table.js";
@@ -19,6 +19,8 @@ import { dense, remoteTable } from "./table.js";
  * @property {string} subnet_name
  * @property {string} hardware_address
  * @property {string} manufacturer
+ * @property {string} vendor_class
+ * @property {string} circuit_id
  * @property {boolean} random_hardware
  * @property {string} last_time
  * @property {boolean} reserved
@@ -64,14 +66,22 @@ function stateCell(d) {
 }
 
 /**
+ * detail shows a text from the network below the value of a cell.
+ * @param {string} title
+ * @param {string} text
+ */
+const detail = (title, text) => text && el("div.faint", {}, el("span.clipped", { title: `${title}: ${text}` }, text));
+
+/**
  * Each column after the name has a title, the field by which the node sorts it, and its cell.
  * @type {[string, string, (d: Device) => unknown][]}
  */
 const columns = [
   ["Addresses", "address", (d) => d.addresses.map((a) => el("div", {}, el("a.mono", { href: pageOf(a) }, a)))],
-  ["Subnet", "subnet", (d) => d.subnet && el(d.subnet_name ? "a" : "a.mono", { href: pageOfSubnet(d.subnet), title: d.subnet }, d.subnet_name || d.subnet)],
+  ["Subnet", "subnet", (d) => [d.subnet && el(d.subnet_name ? "a" : "a.mono", { href: pageOfSubnet(d.subnet), title: d.subnet }, d.subnet_name || d.subnet),
+    detail("Circuit", relayValue(d.circuit_id))]],
   ["=Manufacturer", "manufacturer", (d) => [d.random_hardware ? el("span.faint.icon.shuffle", { title: "The hardware address is locally administered, and may change." }, "random address")
-    : el("span.clipped", { title: d.manufacturer }, d.manufacturer), d.name && el("div.mono.faint", {}, d.hardware_address)]],
+    : el("span.clipped", { title: d.manufacturer }, d.manufacturer), d.name && el("div.mono.faint", {}, d.hardware_address), detail("Vendor class", d.vendor_class)]],
   ["Last seen", "last_time", (d) => d.last_time && ago(d.last_time)],
   ["State", "state", stateCell],
 ];
@@ -88,7 +98,7 @@ export async function devices(place, _, parameters, left) {
   const order = hidden("order_by");
   const form = el("form.row", { role: "search" },
     el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
-      "aria-label": "Search devices", placeholder: "Name, address, MAC, manufacturer or label" }),
+      "aria-label": "Search devices", placeholder: "Name, address, MAC, manufacturer, vendor class or label" }),
     subnetChoice(parameters.get("subnet"), allSubnets()),
     el("select", { name: "kind", "aria-label": "Kind of device" }, el("option", { value: "" }, "all kinds"),
       Object.entries(kinds).map(([value, [title]]) => el("option", { value, selected: parameters.get("kind") === value }, title))),
@@ -132,9 +142,10 @@ async function listOf(wanted, chosen, sorted) {
       return { rows: list.map((d) => [nameOf(d, chosen), ...columns.map(([, , cell]) => cell(d))]), number, first: number * pageSize,
         more: Boolean(answer.next_page_token), total: state ? Number(totals[state]) : sum };
     },
-    lines: async (/** @type {View} */ view) => [["name", "addresses", "subnet", "subnet_name", "hardware_address", "manufacturer", "last_time", "state", "reason", "reserved", "labels"],
+    lines: async (/** @type {View} */ view) => [["name", "addresses", "subnet", "subnet_name", "hardware_address", "manufacturer", "last_time", "state", "reason", "reserved", "labels",
+      "circuit_id", "vendor_class"],
       ...(await all("/v1/devices:list", "devices", request(view))).map((/** @type {Device} */ d) => [d.name, d.addresses.join(" "), d.subnet, d.subnet_name,
-        d.hardware_address, d.manufacturer, d.last_time, stateOf(d), d.reason, d.reserved, labelsOf(d).join(", ")])],
+        d.hardware_address, d.manufacturer, d.last_time, stateOf(d), d.reason, d.reserved, labelsOf(d).join(", "), d.circuit_id, d.vendor_class])],
   };
   const [by, descending] = order.split(" ");
   const shown = await remoteTable("Devices", ["Name", ...columns.map(([title]) => title)], Object.values(wanted).some(Boolean) ? "No matching devices." : "No device has asked yet.",

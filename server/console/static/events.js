@@ -16,7 +16,7 @@ const rest = 2000; // ms before the next attempt
 export async function events(place, _, parameters, left) {
   const form = el("form.row", { role: "search" },
     el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
-      "aria-label": "Search lease events", placeholder: "Search lease events: address, MAC, client ID, name or circuit" }),
+      "aria-label": "Search lease events", placeholder: "Search lease events: address, MAC, client ID, name, circuit or vendor class" }),
     el("select", { name: "kind", "aria-label": "Kind" }, kinds.map(([value, title]) =>
       el("option", { value, selected: parameters.get("kind") === value }, title))),
     el("button", { type: "button", "aria-pressed": "false", onclick: ({ target }) => {
@@ -104,6 +104,7 @@ function cellsOf(e) {
   const [address, author] = [e.lease?.address, (e.lease ?? e.config ?? e.reservation)?.author];
   const text = author ? e.text.replace(", by " + author, () => ", by " + person(author).textContent) : e.text;
   return [el("span.tight", {}, when(e.alarm && !e.alarm.over && e.alarm.start_time || e.time, true)), el("span", { class: e.alarm?.over ? "good" : colours[kind] ?? "faint" }, kind),
-    el("span", { title: author }, address ? [el("a.mono", { href: "#/leases/" + address }, address), text.slice(address.length)]
+    el("span", { title: author }, address ? [el("a.mono", { href: "#/leases/" + address }, address), text.slice(address.length),
+      e.lease.vendor_class && el("span.faint", {}, " · ", e.lease.vendor_class)]
       : e.config ? el("a", { href: "#/configuration" }, text) : e.alarm && !e.alarm.over ? el("a", { href: "#/doctor" }, text) : text)];
 }

@@ -18,7 +18,7 @@ const pageSize = 100;
 export async function leases(place, _, parameters, left) {
   const form = el("form.row", { role: "search" },
     el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
-      "aria-label": "Search leases", placeholder: "Address, MAC, client ID, DUID, name or circuit, or a part of it" }),
+      "aria-label": "Search leases", placeholder: "Address, MAC, client ID, DUID, name, circuit or vendor class, or a part of it" }),
     subnetChoice(parameters.get("subnet"), allSubnets()),
     el("select", { name: "family", "aria-label": "IP version" }, el("option", { value: "" }, "IPv4 and IPv6"),
       Object.entries(families).map(([value, title]) => el("option", { value, selected: parameters.get("family") === value }, title))),
@@ -35,12 +35,16 @@ export async function leases(place, _, parameters, left) {
 
 const clipped = (text) => text && el("span.clipped", { title: text }, text);
 
+/** cardOf returns the best identifier of the client of a lease. */
+const cardOf = (l) => l.hardware_address || l.guid || l.client;
+
 // Each column of the list has a title, the field by which the node sorts it, and its cell.
 const columns = [
   ["Address", "address", (l) => el("a.mono", { href: pageOf(l.address) }, l.address)],
   ["Name", "name", (l) => clipped(l.device_name)],
   ["Status", "status", (l) => el(l.from_backup || l.blocked_address ? "span" : "span.tight", {}, statusOf(l))],
-  ["Hardware address", "hardware_address", (l) => el("a.mono", { href: deviceOf(l.hardware_address || l.client) }, l.hardware_address || l.client)],
+  ["Hardware address", "hardware_address", (l) => [el("a.mono", { href: deviceOf(cardOf(l)) }, cardOf(l)),
+    l.vendor_class && el("div.faint", {}, clipped(l.vendor_class))]],
   ["=Subnet", "subnet", (l) => l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
   ["=Circuit", "circuit_id", (l) => clipped(relayValue(l.circuit_id))],
   ["Lease ends", "end_time", (l) => endOf(l)],
@@ -51,7 +55,7 @@ const columns = [
 const endOf = (l) => (l.end_time ? ago(l.end_time) : l.permanent ? "never" : el("span.faint", {}, "–"));
 
 const csv = ["address", "status", "hostname", "reservation_name", "hardware_address", "client", "subnet", "circuit_id", "remote_id", "reserved", "start_time",
-  "last_time", "end_time", "booked_time", "permanent"];
+  "last_time", "end_time", "booked_time", "permanent", "vendor_class"];
 
 /** listTable lists the leases that match a search. The node sorts and counts them. look repeats the search, and sorted is called with each new value of order_by. */
 async function listTable({ order_by: order, ...wanted }, look, sorted) {
@@ -130,6 +134,7 @@ function factsOf(what, l, r) {
   if (!l) return facts([["Status", "No client has had this address."], reserved]);
   return facts([
     ["Status", statusOf(l)], ["Name", l.device_name], ["Hardware address", l.hardware_address && el("a.mono", { href: deviceOf(l.hardware_address) }, l.hardware_address)],
+    ["GUID", l.guid && el("a.mono", { href: deviceOf(l.guid) }, l.guid)], ["Vendor class", l.vendor_class],
     ["Prefix", l.address !== what && el("a.mono", { href: pageOf(l.address) }, l.address)],
     ["Client", !l.client.startsWith("hw:") && el("a.mono", { href: deviceOf(l.client) }, l.client)], reserved,
     ["Circuit", relayValue(l.circuit_id)], ["Remote ID", relayValue(l.remote_id)], ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
@@ -185,12 +190,12 @@ export async function past(whose) {
   if (!items.length) return el("p.faint", {}, "No past events are known. ", note);
   return [
     el("h2", {}, "History"),
-    table("History", ["Time", "Event", whose.address ? "Client" : "Address", "Name", "-Booked until", "-User"],
+    table("History", ["Time", "Event", whose.address ? "Client" : "Address", "Name", "-Vendor class", "-Booked until", "-User"],
       items, "No events.", { rest, cellsOf: (e) => [
         el("span.tight", { "data-sort": Date.parse(e.time) }, when(e.time)), word(e.kind, "LEASE_EVENT_KIND_"),
         whose.address ? el("a.mono", { href: deviceOf(e.client) }, e.hardware_address || e.client)
           : el("a.mono", { href: pageOf(e.address) }, e.address),
-        e.hostname, e.permanent ? "permanent" : when(e.booked_time), person(e.author),
+        e.hostname, clipped(e.vendor_class), e.permanent ? "permanent" : when(e.booked_time), person(e.author),
       ] }),
     el("p.faint", {}, note),
   ];

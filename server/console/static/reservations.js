@@ -51,9 +51,18 @@ export function reservationTable(list, again, none = "No matching reservations."
   ] }));
 }
 
+/**
+ * readable returns an option 82 value of a reservation, which the API has in hex digits, as text if possible.
+ * @param {string} digits
+ */
+function readable(digits) {
+  const text = digits.replace(/../g, (pair) => String.fromCharCode(parseInt(pair, 16)));
+  return /^[ -~]+$/.test(text) && !text.startsWith("hex:") ? relayValue(text) : digits;
+}
+
 /** clientOf lists the identifiers by which a reservation matches its client. */
-export const clientOf = (r) => [r.hardware, r.client_id.map((id) => (id.startsWith("duid:") ? id : "id:" + id)), r.circuit_id.map((id) => "circuit " + id),
-  r.remote_id.map((id) => "remote ID " + id), r.relay_id.map((id) => "relay " + id), r.class.map((name) => "class " + name)].flat().join(", ");
+export const clientOf = (r) => [r.hardware, r.client_id.map((id) => (id.startsWith("duid:") ? id : "id:" + id)), r.circuit_id.map((id) => "circuit " + readable(id)),
+  r.remote_id.map((id) => "remote ID " + readable(id)), r.relay_id.map((id) => "relay " + readable(id)), r.class.map((name) => "class " + name)].flat().join(", ");
 
 const nameOf = (r) => r.address || r.prefix || r.hostname || clientOf(r);
 
@@ -124,7 +133,7 @@ function suggestion(input, subnet) {
 
 /** reservationOf returns the initial values of a reservation for an address or a prefix. l is its lease, if there is one. */
 export const reservationOf = (address, l) => ({ ...(address.includes("/") ? { prefix: address, subnet: l?.subnet } : { address }), hostname: l?.hostname,
-  hardware: [l?.hardware_address].filter(Boolean), client_id: l?.duid && !l.hardware_address ? ["duid:" + l.duid] : [] });
+  hardware: [l?.hardware_address].filter(Boolean), client_id: !l || l.hardware_address ? [] : l.duid ? ["duid:" + l.duid] : l.guid ? [l.client.slice("id:".length)] : [] });
 
 /** @param {string[]} warnings */
 const noticed = (warnings) => warnings.length > 0 && el("ul.warn", {}, warnings.map((w) => el("li", {}, w[0].toUpperCase() + w.slice(1) + ".")));

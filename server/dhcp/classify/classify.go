@@ -19,6 +19,7 @@ import (
 	"cel.dev/cel-go/common/types"
 
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/option"
 )
 
@@ -39,6 +40,20 @@ type Packet struct {
 	// IPv6 returns the DHCPv6-only parts, and is called only if a class reads them. It is nil for DHCPv4
 	// messages. The parts that both protocols have are in the fields above, in their DHCPv4 form.
 	IPv6 func() *Packet6
+
+	readsGUIDs bool // as in Set
+}
+
+// hardware returns the client's hardware address or, if it has none, the GUID of its InfiniBand port.
+func (p *Packet) hardware() []byte {
+	if len(p.CHAddr) > 0 || !p.readsGUIDs {
+		return p.CHAddr
+	}
+	if p.IPv6 != nil {
+		return []byte(lease.GUIDOf(lease.DUIDKey(p.IPv6().DUID), ""))
+	}
+	id, _ := p.get(optClientID)
+	return []byte(lease.GUIDOf(lease.ClientIDKey(id), ""))
 }
 
 // get returns the value of an option and whether it is present.
@@ -65,6 +80,7 @@ type Set struct {
 	definitions *option.Definitions
 	templates   []int             // indexes into classes of the templates that reservations use
 	reserved    func(string) bool // reports whether a reservation exists for a class
+	readsGUIDs  bool              // see config.Compiled.ReadsGUIDs
 }
 
 // class is a configured class with its compiled expression.
@@ -92,6 +108,7 @@ type usedClass struct {
 // checked the configuration.
 func New(c *config.Compiled) (*Set, []config.Problem) {
 	s := &Set{byName: make(map[string]int), named: make(map[string]bool), definitions: c.Config.Definitions()}
+	s.readsGUIDs = c.ReadsGUIDs()
 	var problems []config.Problem
 	var compiled *compiler
 	if len(c.Config.Classes) > 0 {
@@ -173,6 +190,7 @@ func (s *Set) Of(p *Packet, known bool) (names []string, errs []error) {
 	if len(s.used)+len(s.templates) == 0 {
 		return nil, nil
 	}
+	p.readsGUIDs = s.readsGUIDs
 	e := evaluation{set: s, packet: p, known: known}
 	for _, i := range s.index.candidates(&e) {
 		n := &s.used[i]

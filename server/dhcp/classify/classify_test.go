@@ -307,3 +307,23 @@ func TestCheck_Problems(t *testing.T) {
 		t.Errorf("found:\n%s", strings.Join(got, "\n"))
 	}
 }
+
+func TestHardware_RFC4390_GUID(t *testing.T) {
+	const guid = "\x00\x02\xc9\x03\x00\xa1\xb2\xc3"
+	s := compile(t, one(config.Class{Name: "port", Test: `pkt.hardware == "00:02:c9:03:00:a1:b2:c3"`}))
+	six := func() *Packet6 { return &Packet6{DUID: []byte("\x00\x03\x00\x20" + guid)} }
+	for name, tt := range map[string]struct {
+		packet Packet
+		want   int
+	}{
+		"client identifier": {Packet{HType: 32, Options: options{61: []byte("\x20" + guid)}}, 1},
+		"chaddr":            {Packet{HType: 27, CHAddr: []byte(guid), Options: options{}}, 1},
+		"DUID":              {Packet{Options: options{}, IPv6: six}, 1},
+		"Ethernet card":     {Packet{CHAddr: packet().CHAddr, Options: options{}, IPv6: six}, 0},
+		"no identifier":     {Packet{HType: 32, Options: options{}}, 0},
+	} {
+		if names, errs := s.Of(&tt.packet, false); len(names) != tt.want || len(errs) > 0 {
+			t.Errorf("%s: classes %v with the errors %v, want %d classes", name, names, errs, tt.want)
+		}
+	}
+}

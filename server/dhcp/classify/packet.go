@@ -116,7 +116,7 @@ func packetFieldOf(name string) packetField {
 	}
 	switch name {
 	case "hardware":
-		return text(func(p *Packet) string { return hexOf(p.CHAddr, ":") })
+		return text(func(p *Packet) string { return hexOf(p.hardware(), ":") })
 	case "chaddr":
 		return packetField{types.BytesType, func(p *Packet) ref.Val { return types.Bytes(p.CHAddr) }}
 	case "file":

@@ -11,6 +11,7 @@ import (
 // The options that the ready-made classes read.
 const (
 	optVendorClass  = 60
+	optClientID     = 61
 	optUserClass    = 77
 	optRelayInfo    = 82
 	optClientSystem = 93 // RFC 4578 §2.1

@@ -57,6 +57,9 @@ func spellingOfField(name string) (spelling, bool) {
 
 func checkHardware(function, text string) (string, bool) {
 	if b, err := config.ParseHardware(text); err == nil && function == operators.Equals {
+		if guid, ok := config.ParseGUID(text); ok {
+			b = guid
+		}
 		return hexOf(b, ":"), hexOf(b, ":") == text
 	}
 	return hexForm(":").check(function, text)

@@ -1,11 +1,9 @@
 package lastseen
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"math"
 	"net/netip"
-	"strings"
 	"time"
 
 	"port67/server/dhcp"
@@ -146,22 +144,8 @@ func details6(q *dhcp6.Query, m *Message) Details {
 	d.Hardware, d.RelayInfo = q.Origin(&dhcp.Ingress{Src: m.Src, Hardware: m.Frame})
 	d.Relay = q.RelayAddress(m.Src.Addr())
 	d.WantsAddress, d.WantsPrefix, d.WantsTemporary = q.Has(dhcp6.IANA), q.Has(dhcp6.IAPD), q.Temporary
-	d.VendorClass = vendorClasses(q)
+	d.VendorClass = q.VendorClass()
 	return d
-}
-
-// vendorClasses returns the complete classes that follow the enterprise number in the vendor class option.
-func vendorClasses(q *dhcp6.Query) string {
-	var classes []string
-	data, _ := q.Option(optVendorClass6)
-	for data = data[min(4, len(data)):]; len(data) >= 2; {
-		end := 2 + int(binary.BigEndian.Uint16(data))
-		if end > len(data) {
-			break
-		}
-		classes, data = append(classes, string(data[2:end])), data[end:]
-	}
-	return strings.Join(classes, ", ")
 }
 
 func (d *Details) setSentNames(fqdn, plain string) {

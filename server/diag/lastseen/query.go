@@ -33,10 +33,10 @@ type Query struct {
 	// payloads.
 	Renewals bool
 
-	Hardware []string    // raw octets
+	Hardware []string    // hardware addresses and GUIDs, as raw octets
 	Clients  []lease.Key // the key of a machine also matches its DHCPv4 clients
 	// Words are notations of one text, in lower case. They are searched in the names, the hardware address,
-	// the circuit ID and the remote ID.
+	// the circuit ID, the remote ID and the vendor class.
 	Words []string
 	// SentNames limits the search for Words to the messages that say more than the client's lease, because the
 	// client has sent a name that is not stored. Exact matches then do not displace partial matches.
@@ -173,7 +173,8 @@ func (q *Query) text() search.Text {
 func (q *Query) Is(d *Details) bool { return q.is(q.text(), d) }
 
 func (q *Query) is(words search.Text, d *Details) bool {
-	if d.Hardware != "" && slices.Contains(q.Hardware, d.Hardware) ||
+	isCard := func(card string) bool { return card != "" && lease.IsCard(card, d.Client, d.Hardware) }
+	if slices.ContainsFunc(q.Hardware, isCard) ||
 		d.Client != "" && slices.ContainsFunc(q.Clients, d.Client.Is) ||
 		d.Address.IsValid() && d.Address == q.Address {
 		return true
@@ -196,5 +197,5 @@ func (q *Query) occursIn(words search.Text, d *Details) bool {
 		return false
 	}
 	circuit, remote := lease.RelayIDs(d.RelayInfo)
-	return words.In(lease.FormatHardware([]byte(d.Hardware)), circuit, remote)
+	return words.In(lease.FormatHardware([]byte(d.Hardware)), circuit, remote, d.VendorClass)
 }

@@ -72,8 +72,8 @@ func Address(words string) (netip.Addr, bool) {
 	if p, err := netip.ParsePrefix(words); err == nil && (p != p.Masked() || p.IsSingleIP()) {
 		return p.Addr().Unmap(), true
 	}
-	a, err := netip.ParseAddr(words)
-	return a.Unmap(), err == nil
+	a, ok := config.ParseAddress(words)
+	return a.Unmap(), ok
 }
 
 // The minimum lengths of a converted name, and of one that may be a part of a longer name. Shorter names
@@ -133,6 +133,9 @@ const (
 // hardwareForms returns the notations that lists use for a hardware address or a part of one: with colons,
 // and as plain digits. It returns nil if words is neither.
 func hardwareForms(words string) (forms []string) {
+	if guid, ok := config.ParseGUID(words); ok {
+		return []string{config.FormatHardware(guid), hex.EncodeToString(guid)}
+	}
 	groups := strings.Split(strings.Map(func(r rune) rune {
 		if strings.ContainsRune("-. ", r) {
 			return ':'

@@ -10,6 +10,7 @@ import (
 	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
 	"port67/server/dhcp6/wire6"
+	"port67/storage/lease"
 )
 
 // Filter selects the messages that match all of its non-zero fields.
@@ -25,9 +26,21 @@ const optionRequested = 50
 // match reports whether m passes the filter. It parses as little as possible, because it delays the node.
 func (f *Filter) match(m *Message) bool {
 	return (f.Interface == "" || f.Interface == m.Interface) &&
-		(f.Hardware == nil || bytes.Equal(f.Hardware, m.ClientHardware())) &&
+		(f.Hardware == nil || f.isCardOf(m)) &&
 		(f.ClientID == nil || bytes.Equal(f.ClientID, m.look().Client)) &&
 		(!f.Address.IsValid() || f.Address == m.Src.Addr() || f.Address == m.Dst.Addr() || f.named(m))
+}
+
+// isCardOf reports whether the client of m has the filter's hardware address or GUID.
+func (f *Filter) isCardOf(m *Message) bool {
+	if same := bytes.Equal(f.Hardware, m.ClientHardware()); same || len(f.Hardware) != lease.GUIDLen {
+		return same
+	}
+	client := lease.ClientIDKey(m.look().Client)
+	if m.six() {
+		client = lease.DUIDKey(m.look().Client)
+	}
+	return lease.GUIDOf(client, "") == string(f.Hardware)
 }
 
 // named reports whether a message contains the filter's address.

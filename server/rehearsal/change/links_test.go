@@ -14,7 +14,7 @@ func TestCompare_KnowsEverythingThatLinksShare(t *testing.T) {
 	known := strings.Fields(
 		// They come from the keys at the top level, which sameSite compares.
 		`Config Global Booking Renewals Decline Limits RelayTrust Quotas denied withSettings layers rank zones
-		opaqueDUIDs exactIDs exactPrefixes beforeCeilings beforeSubstitutes records recordSteps ` +
+		opaqueDUIDs exactIDs exactPrefixes beforeCeilings beforeSubstitutes beforeGUIDs records recordSteps ` +
 			// They are in siteFacts, or follow from them.
 			`Pressure Named Patient ReservingTemplates Boots labelled probes definitions ` +
 			// They lead a client to a link, a server identifier or a name, so Links joins or touches the links.

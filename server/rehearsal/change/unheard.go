@@ -252,7 +252,7 @@ func (r *run) invent(h host, d rehearsal.Description, requested []byte, n int, p
 	}
 	if h.ipv6() {
 		if len(d.DUID) == 0 {
-			d.DUID = append([]byte{0, 3, 0, 1}, d.Hardware...)
+			d.DUID = rehearsal.DUIDOf(d.Hardware)
 		}
 		d.Delegation, d.Options = h.Prefix.IsValid(), []rehearsal.Option{{Code: 6, Data: requested}}
 	} else {

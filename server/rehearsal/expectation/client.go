@@ -141,7 +141,9 @@ func (c *client) set(d *option.Definitions, e entry) (version, error) {
 	}
 	switch e.key {
 	case "hardware":
-		if c.Hardware, err = config.ParseHardware(s); err == nil && len(c.Hardware) != 6 {
+		if guid, ok := config.ParseGUID(s); ok {
+			c.Hardware = guid
+		} else if c.Hardware, err = config.ParseHardware(s); err == nil && len(c.Hardware) != 6 {
 			err = fmt.Errorf("%q is not an Ethernet address: use the form 02:67:00:00:00:01", s)
 		}
 		return 0, err
@@ -264,7 +266,7 @@ func (c *client) description(v version, tested []*value) rehearsal.Description {
 		d.Hardware = []byte{0, 0, 0x5e, 0, 0x53, 0x67}
 	}
 	if d.DUID == nil {
-		d.DUID = append([]byte{0, 3, 0, 1}, d.Hardware...) // DUID-LL
+		d.DUID = rehearsal.DUIDOf(d.Hardware)
 	}
 	codes := c.codes[v]
 	for _, t := range tested {

@@ -158,7 +158,7 @@ func (f *Finder) HasOwnHolder(v storage.View, r *config.Reservation) bool {
 // mayMatch reports whether l lacks the place or the card by which r would match its holder, and no other
 // reservation, former or present, shows who the holder is.
 func mayMatch(v storage.View, link *config.Link, r *config.Reservation, l *lease.Lease) bool {
-	lacks := olddevice.IsForPlace(r) && l.RelayInfo == "" || len(r.Hardware) > 0 && l.CHAddr == ""
+	lacks := olddevice.IsForPlace(r) && l.RelayInfo == "" || r.HasEthernet() && l.CHAddr == ""
 	if !lacks || l.Reserved {
 		return false
 	}
@@ -327,7 +327,7 @@ func (f *Finder) otherLeases(v storage.View, link *config.Link, r *config.Reserv
 			out = append(out, v.PrefixesOfCard(key)...)
 		}
 	}
-	if olddevice.IsForPlace(r) && l.StatusAt(v.Clock()) != lease.Bound || len(r.Hardware) > 0 && l.CHAddr == "" {
+	if olddevice.IsForPlace(r) && l.StatusAt(v.Clock()) != lease.Bound || r.HasEthernet() && l.CHAddr == "" {
 		out = append(out, f.straysOn(v, link)[k.Addr]...)
 	}
 	return slices.DeleteFunc(out, func(p lease.Lease) bool {

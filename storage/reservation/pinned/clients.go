@@ -13,15 +13,19 @@ import (
 const ethernet, cardLen = 1, 6
 
 // First returns the pinned clients of a reservation whose device has no lease yet: its first card, or the
-// client identifier that is its only identifier.
+// client identifier or the GUID that is its only identifier.
 func First(hardware, clientIDs, duids [][]byte) []lease.Machine {
+	if len(hardware) == 1 && len(hardware[0]) == lease.GUIDLen && len(clientIDs)+len(duids) == 0 {
+		return []lease.Machine{{Client: lease.GUIDKey(string(hardware[0]))}}
+	}
+	card := slices.IndexFunc(hardware, func(hw []byte) bool { return len(hw) != lease.GUIDLen })
 	switch {
 	case len(clientIDs) == 1 && len(hardware)+len(duids) == 0:
 		return []lease.Machine{{Client: lease.ClientIDKey(clientIDs[0])}}
-	case len(hardware) == 0:
+	case card < 0:
 		return nil
 	}
-	usual, bare := OfCard(string(hardware[0]))
+	usual, bare := OfCard(string(hardware[card]))
 	return []lease.Machine{usual, bare}
 }
 

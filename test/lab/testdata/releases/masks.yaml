@@ -38,6 +38,16 @@
   path: '^/out/11$'
   optional: true
 
+# Lists
+- why: The export of leases has the further column vendor_class.
+  question: '^sh dhcpctl export csv'
+  path: '^/out'
+  part: '(?m)(,vendor_class|,*)\r?$'
+- why: The table of reservations shows a printable place as text.
+  question: '^dhcpctl reservation list'
+  path: '/CLIENT$'
+  part: 'circuit-id:.+'
+
 # Former names
 - why: The fields way and rungs were former names of auth_method and candidates.
   path: '^/out/way$|/rungs$'

@@ -1,0 +1,77 @@
+package devicetable
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const leaseTable = `address,status,client,hardware_address,hostname,subnet,reserved,last_time,circuit_id,duid,vendor_class
+10.0.0.10,bound,hw:1:02:67:00:00:00:01,02:67:00:00:00:01,,10.0.0.0/24,false,2027-01-05T10:00:00Z,ge-0/0/1,,PXEClient
+10.0.0.11,bound,id:01026700000001,02:67:00:00:00:01,n1,10.0.0.0/24,false,2027-01-05T10:02:00Z,ge-0/0/1,,'=1+1
+10.0.0.12,declined,-,,,10.0.0.0/24,false,2027-01-05T10:00:00Z,,,
+10.0.0.13,expired,id:20b83fd203004a68aa,,ib,10.0.0.0/24,false,2027-01-05T10:00:00Z,,,
+10.0.0.14,bound,id:01026700000002,02:67:00:00:00:02,,10.0.0.0/24,true,2027-01-05T10:00:00Z,,,
+2001:db8::5,bound,duid:00041234/na:1,,gw,2001:db8::/64,false,2027-01-05T10:00:00Z,,00041234,
+2001:db8:100::/56,bound,duid:00041234/pd:1,,,2001:db8::/64,false,2027-01-05T10:00:00Z,,00041234,
+2001:db8:200::/56,bound,duid:00045678/pd:1,,,2001:db8::/64,false,2027-01-05T10:00:00Z,,00045678,
+`
+
+func TestRead_ListOfLeases(t *testing.T) {
+	saved := strings.NewReplacer(",", ";", "\n", "\r\n", "false", "FALSCH", "true", "WAHR", ",000", ";")
+	want := []string{
+		"10.0.0.11  [02:67:00:00:00:01] [] n1",
+		"10.0.0.13  [] [20b83fd203004a68aa] ib",
+		"2001:db8::5 2001:db8:100::/56 [] [duid:00041234] gw",
+		" 2001:db8:200::/56 [] [duid:00045678] ",
+	}
+	for name, text := range map[string]string{"unchanged": leaseTable, "saved": saved.Replace(leaseTable)} {
+		table, err := Read([]byte(text), Options{Reserved: func(unit string) bool { return unit == "10.0.0.14" }})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		var got, left []string
+		for _, row := range table.Rows {
+			r := row.Reservation
+			got = append(got, fmt.Sprintf("%s %s %v %v %s", r.GetAddress(), r.GetPrefix(), r.GetHardware(),
+				r.GetClientId(), r.GetHostname()))
+			if len(row.Problems)+len(r.GetLabels())+len(r.GetCircuitId()) > 0 {
+				t.Errorf("%s: row %d is %v with the problems %v, want only a device", name, row.Number, r, row.Problems)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+		for _, c := range table.Columns {
+			if c.Field == "" {
+				left = append(left, c.Name)
+			}
+		}
+		if got, want := strings.Join(left, " "), "status reserved last_time circuit_id duid vendor_class"; got != want {
+			t.Errorf("%s: the columns that are left out are %q, want %q", name, got, want)
+		}
+		for _, row := range []string{"row 2", "row 4", "row 6", "row 8"} {
+			if !slices.ContainsFunc(table.Remarks, func(s string) bool { return strings.HasSuffix(s, row) }) {
+				t.Errorf("%s: the remarks %q do not name %s", name, table.Remarks, row)
+			}
+		}
+	}
+}
+
+func TestRead_GUIDs(t *testing.T) {
+	for _, text := range []string{
+		"ip,Port GUID\n10.0.0.5,0xb83fd203004a68aa\n",
+		"b8:3f:d2:03:00:4a:68:aa 10.0.0.5\n",
+		"10.0.0.5,00:00:10:49:fe:80:00:00:00:00:00:00:b8:3f:d2:03:00:4a:68:aa,12345678901234ab\n",
+	} {
+		table, err := Read([]byte(text), Options{})
+		if err != nil {
+			t.Fatalf("%q: %v", text, err)
+		}
+		r := table.Rows[0].Reservation
+		if r.GetAddress() != "10.0.0.5" || !slices.Equal(r.GetHardware(), []string{"b8:3f:d2:03:00:4a:68:aa"}) {
+			t.Errorf("%q gives %v, want the address and the GUID", text, r)
+		}
+	}
+}
