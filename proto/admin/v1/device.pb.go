@@ -1099,6 +1099,10 @@ type ListedDevice struct {
 	// reserved is true if the device has a reservation. labels are those of its reservations.
 	Reserved bool              `protobuf:"varint,12,opt,name=reserved,proto3" json:"reserved,omitempty"`
 	Labels   map[string]string `protobuf:"bytes,13,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// vendor_class and circuit_id are as in Lease. They come from the device's lease, or else from its last
+	// message.
+	VendorClass string `protobuf:"bytes,14,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
+	CircuitId   string `protobuf:"bytes,15,opt,name=circuit_id,json=circuitId,proto3" json:"circuit_id,omitempty"`
 	// blocked lists the reserved addresses that the device cannot get now. If one has other_address, the device
 	// has a wrong address, although its state is DEVICE_STATE_WITH_ADDRESS.
 	Blocked []*BlockedAddress `protobuf:"bytes,200,rep,name=blocked,proto3" json:"blocked,omitempty"`
@@ -1227,6 +1231,20 @@ func (x *ListedDevice) GetLabels() map[string]string {
 		return x.Labels
 	}
 	return nil
+}
+
+func (x *ListedDevice) GetVendorClass() string {
+	if x != nil {
+		return x.VendorClass
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetCircuitId() string {
+	if x != nil {
+		return x.CircuitId
+	}
+	return ""
 }
 
 func (x *ListedDevice) GetBlocked() []*BlockedAddress {
@@ -1777,7 +1795,7 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\fwith_address\x18\x02 \x01(\x04R\vwithAddress\x12\x1a\n" +
 	"\binactive\x18\x03 \x01(\x04R\binactive\x12\x1d\n" +
 	"\n" +
-	"never_seen\x18\x04 \x01(\x04R\tneverSeen\"\x93\x05\n" +
+	"never_seen\x18\x04 \x01(\x04R\tneverSeen\"\xd5\x05\n" +
 	"\fListedDevice\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -1793,7 +1811,10 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	" \x01(\bR\x0erandomHardware\x127\n" +
 	"\tlast_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\x12\x1a\n" +
 	"\breserved\x18\f \x01(\bR\breserved\x12A\n" +
-	"\x06labels\x18\r \x03(\v2).port67.admin.v1.ListedDevice.LabelsEntryR\x06labels\x12:\n" +
+	"\x06labels\x18\r \x03(\v2).port67.admin.v1.ListedDevice.LabelsEntryR\x06labels\x12!\n" +
+	"\fvendor_class\x18\x0e \x01(\tR\vvendorClass\x12\x1d\n" +
+	"\n" +
+	"circuit_id\x18\x0f \x01(\tR\tcircuitId\x12:\n" +
 	"\ablocked\x18\xc8\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\x123\n" +
 	"\x05block\x18\xc9\x01 \x01(\v2\x1c.port67.admin.v1.DeviceBlockR\x05block\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +

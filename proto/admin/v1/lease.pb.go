@@ -453,8 +453,14 @@ type Lease struct {
 	// blocked_address is the client's reserved address, if the client has this lease because that address is
 	// blocked. The same calls set the field.
 	BlockedAddress string `protobuf:"bytes,23,opt,name=blocked_address,json=blockedAddress,proto3" json:"blocked_address,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// guid is the GUID of the client's InfiniBand port, which usually sends no hardware_address. Requests accept
+	// it in place of a hardware address.
+	Guid string `protobuf:"bytes,24,opt,name=guid,proto3" json:"guid,omitempty"`
+	// vendor_class is as in LastMessage, but has at most 64 octets. It comes from the last message that was
+	// committed to the log, and is empty below feature level 11.
+	VendorClass   string `protobuf:"bytes,25,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
@@ -644,6 +650,20 @@ func (x *Lease) GetDeviceName() string {
 func (x *Lease) GetBlockedAddress() string {
 	if x != nil {
 		return x.BlockedAddress
+	}
+	return ""
+}
+
+func (x *Lease) GetGuid() string {
+	if x != nil {
+		return x.Guid
+	}
+	return ""
+}
+
+func (x *Lease) GetVendorClass() string {
+	if x != nil {
+		return x.VendorClass
 	}
 	return ""
 }
@@ -870,9 +890,9 @@ type ListLeasesRequest struct {
 	Subnet string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	// statuses, if set, selects the leases that have one of these statuses.
 	Statuses []LeaseStatus `protobuf:"varint,4,rep,packed,name=statuses,proto3,enum=port67.admin.v1.LeaseStatus" json:"statuses,omitempty"`
-	// search, if set, must occur in the address, client, hardware address, hostname, circuit ID or remote ID.
-	// The search is case-insensitive. It also finds a part of a hardware address in any notation, and the name
-	// as the device has sent it.
+	// search, if set, must occur in the address, client, hardware address, hostname, circuit ID, remote ID or
+	// vendor class. The search is case-insensitive. It also finds a part of a hardware address in any notation,
+	// and the name as the device has sent it.
 	Search string `protobuf:"bytes,5,opt,name=search,proto3" json:"search,omitempty"`
 	// stale, if true, reads the answering node's own copy of the state, which may be out of date. Such a read
 	// needs no quorum.
@@ -1397,7 +1417,9 @@ type LeaseEvent struct {
 	Author string `protobuf:"bytes,15,opt,name=author,proto3" json:"author,omitempty"`
 	// log_index is the index of the log entry. The index is the same on all nodes. One entry can contain
 	// several events.
-	LogIndex      uint64 `protobuf:"varint,16,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,16,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// vendor_class is as in Lease.
+	VendorClass   string `protobuf:"bytes,17,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1542,6 +1564,13 @@ func (x *LeaseEvent) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
+}
+
+func (x *LeaseEvent) GetVendorClass() string {
+	if x != nil {
+		return x.VendorClass
+	}
+	return ""
 }
 
 // HistoryGap is a period that is missing from a node's journal.
@@ -2802,7 +2831,7 @@ var File_admin_v1_lease_proto protoreflect.FileDescriptor
 
 const file_admin_v1_lease_proto_rawDesc = "" +
 	"\n" +
-	"\x14admin/v1/lease.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\a\n" +
+	"\x14admin/v1/lease.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd4\a\n" +
 	"\x05Lease\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x124\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1c.port67.admin.v1.LeaseStatusR\x06status\x12\x16\n" +
@@ -2833,7 +2862,9 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\x10reservation_name\x18\x15 \x01(\tR\x0freservationName\x12\x1f\n" +
 	"\vdevice_name\x18\x16 \x01(\tR\n" +
 	"deviceName\x12'\n" +
-	"\x0fblocked_address\x18\x17 \x01(\tR\x0eblockedAddressB\a\n" +
+	"\x0fblocked_address\x18\x17 \x01(\tR\x0eblockedAddress\x12\x12\n" +
+	"\x04guid\x18\x18 \x01(\tR\x04guid\x12!\n" +
+	"\fvendor_class\x18\x19 \x01(\tR\vvendorClassB\a\n" +
 	"\x05_iaid\"\xf1\x04\n" +
 	"\vLastMessage\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12.\n" +
@@ -2894,7 +2925,7 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\x06client\x18\x04 \x01(\tR\x06client\"y\n" +
 	"\x13WatchLeasesResponse\x124\n" +
 	"\x06change\x18\x01 \x01(\x0e2\x1c.port67.admin.v1.LeaseChangeR\x06change\x12,\n" +
-	"\x05lease\x18\x02 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\"\xfa\x04\n" +
+	"\x05lease\x18\x02 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\"\x9d\x05\n" +
 	"\n" +
 	"LeaseEvent\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12#\n" +
@@ -2917,7 +2948,8 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\tremote_id\x18\r \x01(\tR\bremoteId\x12(\n" +
 	"\x10relay_agent_info\x18\x0e \x01(\fR\x0erelayAgentInfo\x12\x16\n" +
 	"\x06author\x18\x0f \x01(\tR\x06author\x12\x1b\n" +
-	"\tlog_index\x18\x10 \x01(\x04R\blogIndex\"\xdc\x01\n" +
+	"\tlog_index\x18\x10 \x01(\x04R\blogIndex\x12!\n" +
+	"\fvendor_class\x18\x11 \x01(\tR\vvendorClass\"\xdc\x01\n" +
 	"\n" +
 	"HistoryGap\x129\n" +
 	"\n" +

@@ -1166,6 +1166,7 @@ type Bind struct {
 	Addr          []byte                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
 	Mode          uint32                 `protobuf:"varint,4,opt,name=mode,proto3" json:"mode,omitempty"`
 	AskedLease    uint32                 `protobuf:"varint,5,opt,name=asked_lease,json=askedLease,proto3" json:"asked_lease,omitempty"`
+	VendorClass   []byte                 `protobuf:"bytes,6,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1235,6 +1236,13 @@ func (x *Bind) GetAskedLease() uint32 {
 	return 0
 }
 
+func (x *Bind) GetVendorClass() []byte {
+	if x != nil {
+		return x.VendorClass
+	}
+	return nil
+}
+
 type Extend struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Addr          []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
@@ -1247,6 +1255,7 @@ type Extend struct {
 	Xid           uint32                 `protobuf:"varint,8,opt,name=xid,proto3" json:"xid,omitempty"`
 	OnlyEvent     bool                   `protobuf:"varint,9,opt,name=only_event,json=onlyEvent,proto3" json:"only_event,omitempty"`
 	Booted        int64                  `protobuf:"varint,10,opt,name=booted,proto3" json:"booted,omitempty"`
+	VendorClass   []byte                 `protobuf:"bytes,11,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1349,6 +1358,13 @@ func (x *Extend) GetBooted() int64 {
 		return x.Booted
 	}
 	return 0
+}
+
+func (x *Extend) GetVendorClass() []byte {
+	if x != nil {
+		return x.VendorClass
+	}
+	return nil
 }
 
 type Release struct {
@@ -5084,6 +5100,7 @@ type Lease struct {
 	ByReservation bool                   `protobuf:"varint,27,opt,name=by_reservation,json=byReservation,proto3" json:"by_reservation,omitempty"`
 	Claimed       int64                  `protobuf:"varint,28,opt,name=claimed,proto3" json:"claimed,omitempty"`
 	Moved         bool                   `protobuf:"varint,29,opt,name=moved,proto3" json:"moved,omitempty"`
+	VendorClass   []byte                 `protobuf:"bytes,30,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5321,6 +5338,13 @@ func (x *Lease) GetMoved() bool {
 	return false
 }
 
+func (x *Lease) GetVendorClass() []byte {
+	if x != nil {
+		return x.VendorClass
+	}
+	return nil
+}
+
 var File_raftlog_v1_raftlog_proto protoreflect.FileDescriptor
 
 const file_raftlog_v1_raftlog_proto_rawDesc = "" +
@@ -5417,14 +5441,15 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
 	"\x04wish\x18\x03 \x01(\fR\x04wish\x12\x14\n" +
-	"\x05asked\x18\x04 \x01(\fR\x05asked\"\x96\x01\n" +
+	"\x05asked\x18\x04 \x01(\fR\x05asked\"\xb9\x01\n" +
 	"\x04Bind\x121\n" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
 	"\x04addr\x18\x03 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04mode\x18\x04 \x01(\rR\x04mode\x12\x1f\n" +
 	"\vasked_lease\x18\x05 \x01(\rR\n" +
-	"askedLease\"\xff\x01\n" +
+	"askedLease\x12!\n" +
+	"\fvendor_class\x18\x06 \x01(\fR\vvendorClass\"\xa2\x02\n" +
 	"\x06Extend\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1f\n" +
@@ -5439,7 +5464,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\n" +
 	"only_event\x18\t \x01(\bR\tonlyEvent\x12\x16\n" +
 	"\x06booted\x18\n" +
-	" \x01(\x03R\x06booted\"\x99\x01\n" +
+	" \x01(\x03R\x06booted\x12!\n" +
+	"\fvendor_class\x18\v \x01(\fR\vvendorClass\"\x99\x01\n" +
 	"\aRelease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -5719,7 +5745,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\breserved\x18\t \x03(\v2$.port67.raftlog.v1.ReservationResultR\breserved\"E\n" +
 	"\x11ReservationResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xee\x05\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\x91\x06\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\fR\x06client\x12\x16\n" +
@@ -5753,7 +5779,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\aearlier\x18\x1a \x01(\fR\aearlier\x12%\n" +
 	"\x0eby_reservation\x18\x1b \x01(\bR\rbyReservation\x12\x18\n" +
 	"\aclaimed\x18\x1c \x01(\x03R\aclaimed\x12\x14\n" +
-	"\x05moved\x18\x1d \x01(\bR\x05movedB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
+	"\x05moved\x18\x1d \x01(\bR\x05moved\x12!\n" +
+	"\fvendor_class\x18\x1e \x01(\fR\vvendorClassB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
 
 var (
 	file_raftlog_v1_raftlog_proto_rawDescOnce sync.Once
