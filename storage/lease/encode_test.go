@@ -70,7 +70,8 @@ func TestParseLease_RefusesWhatIsNoLease(t *testing.T) {
 	l.XID, l.ReleaseXID, l.Bits, l.Restored = 0, 0, 0, NotRestored
 	l.Terms, l.FirmUntil, l.Earlier, l.Reserved = Unstated, 0, "", false
 	l.Claimed = 0
-	if last := l.Append(nil); !refused(append(last[:len(last)-1], 0)) || !refused(append(last[:len(last)-1], 6)) {
+	l.VendorClass = ""
+	if last := l.Append(nil); !refused(append(last[:len(last)-1], 0)) || !refused(append(last[:len(last)-1], 10)) {
 		t.Error("a third byte of flags was taken that is empty, or has an unknown flag")
 	}
 	l.Moved = false

@@ -123,7 +123,8 @@ func (m *LastMessage) Describe(conf *config.Compiled) *adminv1.LastMessage {
 		Family: adminv1.AddressFamily_ADDRESS_FAMILY_IPV4, Outcome: m.Outcome.String(),
 		OutcomeMeaning: m.Outcome.Meaning(), OutcomeRemedy: m.Outcome.Remedy(), Client: m.Client.String(),
 		HardwareAddress: config.FormatHardware([]byte(m.Hardware)), Hostname: m.Hostname,
-		CircuitId: circuit, RemoteId: remote, VendorClass: lease.OctetsText(m.VendorClass),
+		CircuitId: circuit, RemoteId: remote,
+		VendorClass: lease.OctetsText(strings.TrimRight(m.VendorClass, "\x00")),
 	}
 	if m.Turn.Unusual() {
 		out.Turn = fmt.Sprintf("%s took the client: %v", m.Node, m.Turn)

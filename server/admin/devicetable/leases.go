@@ -1,6 +1,7 @@
 package devicetable
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -51,7 +52,7 @@ type leaseRow struct {
 	leaseHolder
 	number                   int
 	unit, hardware, clientID string
-	status, last             string
+	status, last, hostname   string
 	reserved                 bool // both in the row and in the cluster
 }
 
@@ -85,7 +86,8 @@ func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 		}
 		return ""
 	}
-	l := leaseRow{number: s.Number, unit: cell("address"), status: cell("status"), last: cell("last_time")}
+	l := leaseRow{number: s.Number, unit: cell("address"), last: cell("last_time"), hostname: cell("hostname")}
+	l.status = strings.TrimPrefix(strings.ToLower(cell("status")), "lease_status_") // The console omits it.
 	card := cell("hardware_address")
 	l.hardware, l.clientID = reservationapi.IdentifiersOf(cell("client"), card)
 	if _, err := config.ParseHardware(card); err != nil { // The row is refused, unless the cell is empty.
@@ -148,6 +150,9 @@ func (r *Reader) leaseRow(s *csvfile.Scanner, yield func(Row, *Layout) error) er
 			"add their prefixes to the rows with the addresses of their routers")
 		return nil
 	}
+	if joined {
+		l.hostname = cmp.Or(l.hostname, partner.hostname)
+	}
 	r.rewrite(s, &l)
 	return r.row(r.sections[""], s, nil, func(row Row, layout *Layout) error {
 		if joined {
@@ -160,13 +165,15 @@ func (r *Reader) leaseRow(s *csvfile.Scanner, yield func(Row, *Layout) error) er
 	})
 }
 
-// rewrite gives the identifiers in the current row the form that they have in other tables.
+// rewrite gives the values in the current row the form that they have in other tables.
 func (r *Reader) rewrite(s *csvfile.Scanner, l *leaseRow) {
 	for _, c := range r.Columns {
 		switch {
 		case c.index >= len(s.Cells):
 		case c.Name == "hardware_address" && c.kind == fieldHardware:
 			s.Cells[c.index] = l.hardware
+		case c.Name == fieldHostname && c.kind == fieldHostname:
+			s.Cells[c.index] = cmp.Or(s.Cells[c.index], l.hostname)
 		case c.Name == "client" && c.kind == fieldClientID:
 			s.Cells[c.index] = l.clientID
 			if l.clientID != "" && !strings.HasPrefix(l.clientID, duidMark) {

@@ -10,7 +10,7 @@ import (
 const leaseTable = `address,status,client,hardware_address,hostname,subnet,reserved,last_time,circuit_id,duid,vendor_class
 10.0.0.10,bound,hw:1:02:67:00:00:00:01,02:67:00:00:00:01,,10.0.0.0/24,false,2027-01-05T10:00:00Z,ge-0/0/1,,PXEClient
 10.0.0.11,bound,id:01026700000001,02:67:00:00:00:01,n1,10.0.0.0/24,false,2027-01-05T10:02:00Z,ge-0/0/1,,'=1+1
-10.0.0.12,declined,-,,,10.0.0.0/24,false,2027-01-05T10:00:00Z,,,
+10.0.0.12,LEASE_STATUS_DECLINED,-,,,10.0.0.0/24,false,2027-01-05T10:00:00Z,,,
 10.0.0.13,expired,id:20b83fd203004a68aa,,ib,10.0.0.0/24,false,2027-01-05T10:00:00Z,,,
 10.0.0.14,bound,id:01026700000002,02:67:00:00:00:02,,10.0.0.0/24,true,2027-01-05T10:00:00Z,,,
 2001:db8::5,bound,duid:00041234/na:1,,gw,2001:db8::/64,false,2027-01-05T10:00:00Z,,00041234,

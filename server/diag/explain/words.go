@@ -184,6 +184,9 @@ func (x *Explanation) who() string {
 	if _, _, is := key.Hardware(); is {
 		return key.String() + ", by its hardware address"
 	}
+	if guid := lease.GUIDOf(key, ""); guid != "" && len(x.Query.Hardware()) == 0 {
+		return key.String() + ", by its client identifier; GUID " + lease.FormatHardware([]byte(guid))
+	}
 	return key.String() + ", by its client identifier; hardware address " + hw
 }
 
