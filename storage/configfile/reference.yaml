@@ -697,11 +697,10 @@ subnets:
     # Each device at a place or in a class is a separate client. A new device gets the address once the previous
     # device can no longer use it.
     #
-    # hardware: The Ethernet address of the device, as in `02:67:00:00:00:01`. Give a list if the device has several
-    #   network cards.
+    # hardware: The Ethernet address of the device, as in `02:67:00:00:00:01`, or the GUID of its InfiniBand port,
+    #   as `ibstat` or `ip link` prints it. Give a list if the device has several network cards.
     # client-id: The client identifier of the device (option 61): `text:NAME`, or pairs of hex digits with the type
-    #   octet first. A name matches with and without a type octet of zero. For an InfiniBand port, `20:` and its
-    #   GUID match the identifiers of firmware and system. (RFC 2132 §9.14)
+    #   octet first. A name matches with and without a type octet of zero. (RFC 2132 §9.14)
     # duid: The DUID of the device, as pairs of hex digits. The reservation then matches all interfaces of the
     #   device. In DHCPv4, the DUID is part of the client identifier. (RFC 4361 §6.1)
     # circuit-id: The circuit-id that the relay agent sends in option 82, usually for a switch port: pairs of hex
