@@ -17,6 +17,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"port67/internal/atomicfile"
+	"port67/internal/readtext"
 	"port67/internal/textfile"
 )
 
@@ -67,7 +68,7 @@ func Read(getenv func(string) string) (File, error) {
 	if err != nil {
 		return f, err
 	}
-	b, err := os.ReadFile(path)
+	b, err := readtext.Bytes(path, readtext.Small)
 	if errors.Is(err, fs.ErrNotExist) {
 		return f, nil
 	}

@@ -20,6 +20,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/readtext"
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/access"
 	"port67/storage/lease"
@@ -282,18 +283,25 @@ func verifyInCluster(inv *invocation.Invocation, c *cobra.Command, file string, 
 
 // readRecords reads the audit records from an exported file.
 func readRecords(name string) ([]*adminv1.AuditRecord, error) {
-	text, err := readtext.File(name) // PowerShell saves the output of ssh as UTF-16.
+	file, err := readtext.Open(name, readtext.Records)
 	if err != nil {
 		return nil, err
 	}
+	defer file.Close() // The file is only read.
 	var records []*adminv1.AuditRecord
-	for line := range strings.Lines(text) {
+	err = textfile.Lines(file, func(line string) error { // PowerShell saves the output of ssh as UTF-16.
 		var m adminv1.AuditRecord
 		if err := protojson.Unmarshal([]byte(line), &m); err != nil {
-			return nil, fmt.Errorf("%s:%d: not a record written by dhcpctl audit export: %w", name,
-				len(records)+1, err)
+			return fmt.Errorf("%s:%d: not a record written by dhcpctl audit export: %w", name, len(records)+1, err)
 		}
 		records = append(records, &m)
+		return nil
+	})
+	if _, notText := errors.AsType[*textfile.Error](err); notText {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if len(records) == 0 {
 		return nil, fmt.Errorf("%s: the file contains no records", name)

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/feature"
+	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp/classify"
 	"port67/storage/config"
@@ -31,9 +31,9 @@ file, or - for standard input.`,
 // readFile reads a file, or standard input for -.
 func readFile(inv *invocation.Invocation, name string) ([]byte, error) {
 	if name == "-" {
-		return io.ReadAll(inv.In)
+		return readtext.StreamBytes("standard input", inv.In, readtext.Document)
 	}
-	return os.ReadFile(name)
+	return readtext.Bytes(name, readtext.Document)
 }
 
 // readSource reads the text of a configuration file, or of standard input for -.

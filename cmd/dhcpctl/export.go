@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"port67/cmd/internal/cli"
 	"port67/internal/apijson"
 	"port67/internal/csvfile"
+	"port67/internal/readtext"
 	"port67/ops/importer"
 	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
@@ -128,12 +130,14 @@ kea-id are numbered in ascending order, and Kea needs the setting
 func subnetIDs(inv *invocation.Invocation, c *cobra.Command, file string) (map[string]uint32, error) {
 	out := make(map[string]uint32)
 	if file != "" {
-		b, err := os.ReadFile(file)
+		var files readtext.Set
+		defer files.Reset()
+		b, err := files.Named(file, readtext.Foreign)
 		if err != nil {
 			return nil, err
 		}
-		in, err := kea.Import(file, b, os.ReadFile, classify.Accept)
-		if err != nil {
+		in, err := kea.Import(file, b, files.Include, classify.Accept)
+		if err := cmp.Or(files.Refusal(), err); err != nil {
 			return nil, err
 		}
 		for p, id := range in.SubnetIDs {

@@ -4,8 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,8 +21,6 @@ const (
 	secretPrefix = "whsec_"
 	// secretLen is the length of a new secret in bytes.
 	secretLen = 32
-	// secretFileMax is the maximum number of bytes read from a file with a secret.
-	secretFileMax = 64 << 10
 )
 
 // receiverNoun returns the commands for event receivers.
@@ -182,16 +178,11 @@ and no new secret is created. Use - for standard input.`,
 
 // readSecretFile reads a file, or standard input for -, and trims the surrounding white space.
 func readSecretFile(inv *invocation.Invocation, name string) (string, error) {
-	from := inv.In
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return "", err
-		}
-		defer f.Close()
-		from = f
+	read := readtext.File
+	if name == "-" {
+		read = func(name string) (string, error) { return readtext.Stream(name, inv.In) }
 	}
-	text, err := readtext.Stream(name, io.LimitReader(from, secretFileMax))
+	text, err := read(name)
 	if err != nil {
 		return "", err
 	}

@@ -22,6 +22,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/certs"
+	"port67/internal/readtext"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -260,7 +261,7 @@ func readPassword(inv *invocation.Invocation, c *cobra.Command, file, question s
 // readPasswordOnce is like password, but does not ask for a repetition.
 func readPasswordOnce(inv *invocation.Invocation, c *cobra.Command, file, question string) (string, error) {
 	if file != "" {
-		b, err := os.ReadFile(file)
+		b, err := readtext.Bytes(file, readtext.Small)
 		if err != nil {
 			return "", err
 		}

@@ -3,8 +3,6 @@ package main
 import (
 	"encoding/base64"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"strings"
 
@@ -16,9 +14,6 @@ import (
 	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 )
-
-// zoneKeyLenMax is the maximum number of bytes read from a key file.
-const zoneKeyLenMax = 1 << 20
 
 // zoneNoun returns the commands for zones on external DNS servers.
 func zoneNoun(inv *invocation.Invocation) *cobra.Command {
@@ -134,7 +129,7 @@ controller.`,
 			var err error
 			if gss {
 				key.Algorithm = "gss-tsig"
-				req.Secret, err = os.ReadFile(keytab)
+				req.Secret, err = readtext.Bytes(keytab, readtext.Small)
 			} else {
 				key.Algorithm, req.Secret, err = readZoneKey(inv, c, key.GetName())
 			}
@@ -164,7 +159,7 @@ func readZoneKey(inv *invocation.Invocation, c *cobra.Command, name string,
 		return "", nil, cli.Usagef(c, "%s: give the file with the key: %s %s < FILE", c.CommandPath(),
 			c.CommandPath(), name)
 	}
-	text, err := readtext.Stream("standard input", io.LimitReader(inv.In, zoneKeyLenMax))
+	text, err := readtext.Stream("standard input", inv.In)
 	if err != nil {
 		return "", nil, err
 	}

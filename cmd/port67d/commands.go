@@ -134,7 +134,7 @@ func restore(file string, wish backup.RestoreOptions, line *cli.Progress) (*back
 
 // readConfig reads and validates a configuration file. The error lists all problems.
 func readConfig(file string) (source string, conf *config.Config, err error) {
-	b, err := os.ReadFile(file)
+	b, err := readtext.Bytes(file, readtext.Document)
 	if err != nil {
 		return "", nil, fmt.Errorf("configuration: %w", err)
 	}
@@ -242,7 +242,7 @@ func join(ctx context.Context, s node.Settings, addr, token string) error {
 // token, the token is the first word and the join address is the last.
 func readToken(flag string, in io.Reader) (token, addr string, err error) {
 	if flag == "-" {
-		flag, err = readtext.Stream("token from standard input", io.LimitReader(in, 8192))
+		flag, err = readtext.Stream("token from standard input", in)
 		if err != nil {
 			return "", "", err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/internal/readtext"
 	"port67/server/admin"
 	"port67/server/rehearsal"
 	"port67/server/rehearsal/expectation"
@@ -55,7 +56,7 @@ func (j *expectJob) check(out io.Writer, configuration string, conf *config.Conf
 	if j.file == "" {
 		return nil
 	}
-	src, err := os.ReadFile(j.file)
+	src, err := readtext.Bytes(j.file, readtext.Document)
 	if err != nil {
 		return fmt.Errorf("expectations: %w", err)
 	}
@@ -95,7 +96,7 @@ func (j *expectJob) loadReservations(out io.Writer, stage *rehearsal.Stage) erro
 	if j.reservations == "" {
 		return nil
 	}
-	table, err := os.ReadFile(j.reservations)
+	table, err := readtext.Bytes(j.reservations, readtext.Document)
 	if err != nil {
 		return fmt.Errorf("reservations: %w", err)
 	}

@@ -1,10 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
-	"os"
 
+	"port67/internal/readtext"
 	"port67/ops/importer"
 	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
@@ -13,12 +14,14 @@ import (
 
 // checkKea checks whether a Kea configuration can be imported, and prints what would be changed or left out.
 func checkKea(w io.Writer, file string) error {
-	src, err := os.ReadFile(file)
+	var files readtext.Set
+	defer files.Reset()
+	src, err := files.Named(file, readtext.Foreign)
 	if err != nil {
 		return err
 	}
-	in, err := kea.Import(file, src, os.ReadFile, classify.Accept)
-	if err != nil {
+	in, err := kea.Import(file, src, files.Include, classify.Accept)
+	if err := cmp.Or(files.Refusal(), err); err != nil {
 		return err
 	}
 	if _, err := configfile.Encode(in.Config); err != nil {

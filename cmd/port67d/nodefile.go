@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 
 	"port67/cmd/port67d/node"
+	"port67/internal/readtext"
 	"port67/internal/textfile"
 	"port67/storage/configfile"
 )
@@ -68,7 +68,7 @@ func (src settingsSource) load() (node.Settings, error) {
 	words := map[string]rawValue{}
 	s := defaultSettings()
 	var problems settingProblems
-	switch octets, err := os.ReadFile(src.file); {
+	switch octets, err := readtext.Bytes(src.file, readtext.Small); {
 	case errors.Is(err, fs.ErrNotExist) && !src.must:
 		src.file += " (file not found)"
 	case errors.Is(err, fs.ErrNotExist):

@@ -78,7 +78,7 @@ func Ends(dir, cluster string) ([]Manifest, error) {
 
 // peek returns the unverified manifest of a file.
 func peek(path string) (Manifest, error) {
-	f, err := os.Open(path)
+	f, err := openStored(path)
 	if err != nil {
 		return Manifest{}, err
 	}

@@ -3,12 +3,12 @@ package backup
 import (
 	"encoding/binary"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"port67/internal/readtext"
 	"port67/internal/textfile"
 )
 
@@ -25,7 +25,7 @@ func ReadPassphrase(file string) (string, error) {
 // and as the bytes before the first line feed. The first reading is used for new backups. If the file is not
 // text, the bytes come first, because a carriage return among random bytes would shorten the passphrase.
 func passphrasesIn(file string) ([]string, error) {
-	b, err := os.ReadFile(file)
+	b, err := readtext.Bytes(file, readtext.Document) // Any file may serve as a passphrase.
 	if err != nil {
 		return nil, fmt.Errorf("passphrase: %w", err)
 	}

@@ -118,8 +118,16 @@ var (
 
 const damagedRemedy = "; copy the file again from its source, in binary mode, or use an earlier backup"
 
+// openStored opens a backup, which cannot be a pipe, because it is read more than once.
+func openStored(path string) (*os.File, error) {
+	if err := readtext.CheckStored(path); err != nil {
+		return nil, err
+	}
+	return os.Open(path)
+}
+
 func open(path string, m *meter) (*Archive, *os.File, error) {
-	f, err := os.Open(path)
+	f, err := openStored(path)
 	if err != nil {
 		return nil, nil, err
 	}
