@@ -284,6 +284,7 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	code := run(resolve(ts, args[1:]), invocation.Terminal{
 		In: strings.NewReader(in), Out: &out, Err: &errs, Getenv: ts.Getenv, Interactive: in != "",
+		Sleep: func(context.Context, time.Duration) bool { return rewriteMeanwhile(ts) },
 	})
 	ts.Check(os.WriteFile(ts.MkAbs("out"), out.Bytes(), 0o600))
 	ts.Check(os.WriteFile(ts.MkAbs("err"), errs.Bytes(), 0o600))
@@ -291,6 +292,23 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	if args[0] != string(rune('0'+code)) {
 		ts.Fatalf("exit code %d, want %s", code, args[0])
 	}
+}
+
+// rewriteMeanwhile stands in for a wait. It overwrites the file NAME with the first of the files
+// NAME.meanwhile-N, and removes that file.
+func rewriteMeanwhile(ts *testscript.TestScript) bool {
+	next, err := filepath.Glob(ts.MkAbs("*.meanwhile-*"))
+	ts.Check(err)
+	if len(next) == 0 {
+		return true
+	}
+	name := strings.TrimSuffix(next[0], filepath.Ext(next[0]))
+	before, err := os.Stat(name)
+	ts.Check(err)
+	concatenate(ts, false, []string{name, next[0]})
+	ts.Check(os.Chtimes(name, time.Time{}, before.ModTime().Add(time.Second)))
+	ts.Check(os.Remove(next[0]))
+	return true
 }
 
 // follow runs a command that dhcpctl has printed as a remedy, exactly as printed.

@@ -83,6 +83,8 @@ func (r *Report) Lose(k Kind, at Place, why, todo string) {
 // Add appends the entries and counts of another report to r.
 func (r *Report) Add(by *Report) {
 	r.Entries = append(r.Entries, by.Entries...)
+	r.Hosts = append(r.Hosts, by.Hosts...)
+	r.Borrowed = append(r.Borrowed, by.Borrowed...)
 	r.addCounts(by)
 }
 

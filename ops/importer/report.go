@@ -9,6 +9,7 @@ package importer
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 )
@@ -103,8 +104,11 @@ func (e Entry) Reason() string {
 // Report lists the result for every element, in file order, and then for the old server's defaults.
 type Report struct {
 	Entries []Entry
-	had     [lastKind + 1]map[sourcePosition]bool // the elements of each kind, and whether they were imported
-	notes   map[string]string                     // comments for lines of the configuration, set by Note
+	// Hosts holds the hosts of the source file, and Borrowed the subnets that were taken from the Site.
+	Hosts    []Host
+	Borrowed []netip.Prefix
+	had      [lastKind + 1]map[sourcePosition]bool // the elements of each kind, and whether they were imported
+	notes    map[string]string                     // comments for lines of the configuration, set by Note
 }
 
 // Count returns the number of entries with verdict v.
@@ -161,6 +165,8 @@ func (r *Report) Join(by *Report, server string, order map[string]int) Report {
 	out.addCounts(r)
 	out.addCounts(by.withoutGenerated(r))
 	out.notes = r.notes
+	out.Hosts = r.Hosts
+	out.Borrowed = r.Borrowed
 	for _, e := range all {
 		n := len(out.Entries)
 		for n > 0 && place(out.Entries[n-1], e) == 0 && out.Entries[n-1] != e && e.Verdict != Imported {

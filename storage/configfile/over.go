@@ -1,6 +1,7 @@
 package configfile
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/goccy/go-yaml/ast"
@@ -14,6 +15,19 @@ import (
 // indexes in the path of a problem are those of the result.
 func DecodeOver(base *config.Config, name string, src []byte, checks ...Check) (*config.Config, []Problem) {
 	return decodeInto(base, name, src, pieceLen, checks)
+}
+
+// Prefixes returns the prefixes of the subnets in a file for DecodeOver. It ignores all problems, because such
+// a file need not be valid without its base.
+func Prefixes(src []byte) (out []netip.Prefix) {
+	c := new(config.Config)
+	_, _ = decodeInto(c, "", src, pieceLen, nil) // DecodeOver reports the problems.
+	for i := range c.Subnets {
+		if p := c.Subnets[i].Prefix; p.IsValid() {
+			out = append(out, p.Masked())
+		}
+	}
+	return out
 }
 
 // replaced makes k, the key of a list of mappings, replace the list of the base instead of extending it.

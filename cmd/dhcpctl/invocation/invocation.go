@@ -5,6 +5,7 @@
 package invocation
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/wallclock"
 )
 
 // Terminal holds the standard streams and the environment of dhcpctl.
@@ -27,6 +29,8 @@ type Terminal struct {
 	Interactive bool     // a user is present and can answer prompts
 	NotLinux    bool     // no node can run on this machine
 	OwnsProcess bool     // nothing else runs in this process, so a command may tune the garbage collector
+	// Sleep waits for d, and returns false if ctx is done first. If it is nil, New chooses the real clock.
+	Sleep func(ctx context.Context, d time.Duration) bool
 }
 
 // Invocation holds the state of one run of dhcpctl: its terminal, its shared flags, and its connection.
@@ -46,6 +50,9 @@ type Invocation struct {
 
 // New returns an invocation that has no connection yet. version is the version of dhcpctl.
 func New(term Terminal, version string) *Invocation {
+	if term.Sleep == nil {
+		term.Sleep = wallclock.Sleep
+	}
 	return &Invocation{Terminal: term, Link: &Link{version: version, notLinux: term.NotLinux}}
 }
 

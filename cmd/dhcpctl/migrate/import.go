@@ -8,7 +8,6 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
+	"port67/internal/readtext"
 	"port67/ops/importer"
 	"port67/ops/importer/dnsmasq"
 	"port67/ops/importer/isc"
@@ -62,6 +62,10 @@ type importJob struct {
 	translate  func(name string, src []byte) (*kea.Imported, error)
 	readLeases func(name string, to *importer.Leases) error
 	host       syncguard.Host // provides the files, folders and names to which the configuration refers
+	files      *readtext.Set  // reads the input files
+	site       importer.Site
+	// limit is the limit for the configuration file.
+	limit readtext.Limit
 
 	config, out string
 	// devices is the CSV file to which reservations are written, or empty if they become part of the
@@ -98,8 +102,12 @@ func (k *importJob) now() int64 {
 // readSources returns all configuration files, beginning with the given one, and the files with DUIDs.
 func (k *importJob) readSources(name string, src []byte) (files, duids []importer.File, err error) {
 	all := []importer.File{{Name: name, Text: src}}
-	for _, file := range slices.Concat(k.beside, k.duids) {
-		text, err := k.readInput(file)
+	for i, file := range slices.Concat(k.beside, k.duids) {
+		limit := k.limit
+		if i >= len(k.beside) {
+			limit = readtext.Records // dhcpd has its DUID in its lease file.
+		}
+		text, err := k.readInput(file, limit)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -110,19 +118,27 @@ func (k *importJob) readSources(name string, src []byte) (files, duids []importe
 }
 
 // thisHost returns the access to the files and the resolver of this machine.
-func thisHost() syncguard.Host {
-	return syncguard.Host{Open: os.ReadFile, List: filesIn, Lookup: lookup}
+func (k *importJob) thisHost() syncguard.Host {
+	return syncguard.Host{Open: k.files.Include, List: k.files.List, Lookup: lookup}
+}
+
+// newJob returns an import from a server, without the functions that convert its files.
+func newJob(server, command string) *importJob {
+	k := &importJob{server: server, command: command, files: new(readtext.Set), limit: readtext.Foreign}
+	k.host = k.thisHost()
+	return k
 }
 
 // keaJob returns an import from Kea.
 func keaJob() *importJob {
-	k := &importJob{server: "Kea", command: "kea", readLeases: readMemfile, host: thisHost()}
+	k := newJob("Kea", "kea")
+	k.readLeases = readMemfile
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		files, duids, err := k.readSources(name, src)
 		if err != nil {
 			return nil, err
 		}
-		from := kea.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open}
+		from := kea.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open, Site: k.site}
 		return kea.ImportFrom(from, classify.Accept)
 	}
 	return k
@@ -170,7 +186,8 @@ func (k *importJob) keaFlags(f *pflag.FlagSet) {
 
 // iscJob returns an import from ISC dhcpd.
 func iscJob() *importJob {
-	k := &importJob{server: "ISC dhcpd", command: "isc", readLeases: readISCLeases, host: thisHost()}
+	k := newJob("ISC dhcpd", "isc")
+	k.readLeases = k.readISCLeases
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		files, duids, err := k.readSources(name, src)
 		if err != nil {
@@ -178,11 +195,12 @@ func iscJob() *importJob {
 		}
 		from := isc.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open, Leases: make(map[string][]byte)}
 		from.StableNames = k.stableNames
+		from.Site = k.site
 		if k.resolve {
 			from.Lookup = k.host.Lookup
 		}
 		for _, file := range slices.Concat(k.leases, k.hosts) {
-			kept, err := k.readInput(file)
+			kept, err := k.readInput(file, readtext.Records)
 			if err != nil {
 				return nil, err
 			}
@@ -239,8 +257,8 @@ func (k *importJob) iscFlags(f *pflag.FlagSet) {
 }
 
 // readISCLeases reads a lease file of dhcpd record by record.
-func readISCLeases(name string, to *importer.Leases) error {
-	f, err := os.Open(name)
+func (k *importJob) readISCLeases(name string, to *importer.Leases) error {
+	f, err := k.openAgain(name)
 	if err != nil {
 		return err
 	}
@@ -262,15 +280,11 @@ func lookup(name string) ([]netip.Addr, error) {
 
 // microsoftJob returns an import from a Windows DHCP server.
 func microsoftJob() *importJob {
-	k := new(importJob)
-	*k = importJob{
-		server: "Windows", command: "microsoft",
-		readLeases: readWholeFile(func(name string, src []byte, to *importer.Leases) error {
-			return microsoft.ReadLeases(name, src, k.now(), to)
-		}),
-		translate: func(name string, src []byte) (*kea.Imported, error) {
-			return microsoft.Import(name, src, classify.Accept)
-		},
+	k := newJob("Windows", "microsoft")
+	k.limit = readtext.Records // An export may contain the leases.
+	k.readLeases = k.readWholeFile(microsoft.ReadLeases)
+	k.translate = func(name string, src []byte) (*kea.Imported, error) {
+		return microsoft.Import(name, src, classify.Accept)
 	}
 	return k
 }
@@ -308,21 +322,16 @@ with --apply. You can repeat the import.`,
 
 // dnsmasqJob returns an import from dnsmasq.
 func dnsmasqJob() *importJob {
-	k := new(importJob)
-	*k = importJob{
-		server: "dnsmasq", command: "dnsmasq", host: thisHost(),
-		readLeases: readWholeFile(func(name string, src []byte, to *importer.Leases) error {
-			return dnsmasq.ReadLeases(name, src, k.now(), to)
-		}),
-		translate: func(name string, src []byte) (*kea.Imported, error) {
-			from := dnsmasq.Sources{Open: k.host.Open, List: k.host.List}
-			if k.local {
-				if err := addInterfaces(&from); err != nil {
-					return nil, err
-				}
+	k := newJob("dnsmasq", "dnsmasq")
+	k.readLeases = k.readWholeFile(dnsmasq.ReadLeases)
+	k.translate = func(name string, src []byte) (*kea.Imported, error) {
+		from := dnsmasq.Sources{Open: k.host.Open, List: k.host.List, Site: k.site}
+		if k.local {
+			if err := addInterfaces(&from); err != nil {
+				return nil, err
 			}
-			return dnsmasq.Import(name, src, from, classify.Accept)
-		},
+		}
+		return dnsmasq.Import(name, src, from, classify.Accept)
 	}
 	return k
 }
@@ -378,16 +387,4 @@ import.`,
 func (k *importJob) dnsmasqFlags(f *pflag.FlagSet) {
 	f.BoolVar(&k.local, "local", false,
 		"read addresses and netmasks from this host, which must be the dnsmasq host")
-}
-
-// filesIn returns the names of the files in a folder.
-func filesIn(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	var out []string
-	for _, e := range entries {
-		if !e.IsDir() {
-			out = append(out, e.Name())
-		}
-	}
-	return out, err
 }

@@ -26,6 +26,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
+	"port67/internal/readtext"
 	"port67/internal/textfile"
 	"port67/ops/importer"
 	"port67/ops/importer/isc"
@@ -81,6 +82,7 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 	if inv.OwnsProcess {
 		defer debug.SetGCPercent(debug.SetGCPercent(importGarbage))
 	}
+	defer k.files.Reset()
 	var leases importer.Leases
 	if err := k.read(&leases); err != nil {
 		return err
@@ -158,22 +160,42 @@ func (k *importJob) readConfig() error {
 }
 
 // readInput reads a file that the command line names for the conversion.
-func (k *importJob) readInput(name string) ([]byte, error) {
-	b, err := os.ReadFile(name)
+func (k *importJob) readInput(name string, limit readtext.Limit) ([]byte, error) {
+	b, err := k.files.Named(name, limit)
 	if err == nil && k.refusesEmpty && len(bytes.TrimSpace(b)) == 0 {
 		return nil, fmt.Errorf("%s:1: the file is empty: let the provisioning system write it again", name)
 	}
 	return b, err
 }
 
+// openAgain opens a lease file that is read more than once, so it keeps the content of a pipe.
+func (k *importJob) openAgain(name string) (io.ReadCloser, error) {
+	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+		return readtext.Open(name, readtext.Records)
+	}
+	b, err := k.readAgain(name)
+	return io.NopCloser(bytes.NewReader(b)), err
+}
+
+// readAgain returns the content of a file that the import may have read before.
+func (k *importJob) readAgain(name string) ([]byte, error) {
+	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+		return readtext.Bytes(name, readtext.Records)
+	}
+	return k.files.Named(name, readtext.Records)
+}
+
 // convertConfig converts the configuration file. If the file belongs to a different kind of server, the error
 // names that server.
 func (k *importJob) convertConfig() error {
-	b, err := k.readInput(k.config)
+	b, err := k.readInput(k.config, k.limit)
 	if err != nil {
 		return err
 	}
 	in, err := k.translate(k.config, b)
+	if refusal := k.files.Refusal(); refusal != nil {
+		return refusal
+	}
 	if err != nil {
 		if whose := k.wrongServerHint(b); whose != "" {
 			return fmt.Errorf("%s: %s (%w)", k.config, whose, err)
@@ -234,14 +256,14 @@ func (k *importJob) wrongServerHint(file []byte) string {
 }
 
 // readWholeFile returns a readLeases function that reads the whole file into memory.
-func readWholeFile(read func(name string, src []byte, to *importer.Leases) error,
+func (k *importJob) readWholeFile(read func(name string, src []byte, now int64, to *importer.Leases) error,
 ) func(string, *importer.Leases) error {
 	return func(name string, to *importer.Leases) error {
-		src, err := os.ReadFile(name)
+		src, err := k.readAgain(name)
 		if err != nil {
 			return err
 		}
-		return read(name, src, to)
+		return read(name, src, k.now(), to)
 	}
 }
 
@@ -249,7 +271,10 @@ func readWholeFile(read func(name string, src []byte, to *importer.Leases) error
 func readMemfile(memfile string, to *importer.Leases) error {
 	exists := func(name string) bool { _, err := os.Stat(name); return err == nil }
 	for _, name := range kea.LeaseFiles(memfile, exists) {
-		f, err := os.Open(name)
+		if err := readtext.CheckStored(name); err != nil && name != memfile {
+			return err
+		}
+		f, err := readtext.Open(name, readtext.Records)
 		if err != nil {
 			return err
 		}
@@ -476,7 +501,7 @@ func bootNotes(c *config.Config, r *importer.Report) (notes []string) {
 func reportLostHosts(inv *invocation.Invocation, c *cobra.Command, k *importJob) error {
 	var hosts []isc.Host
 	for _, name := range k.leases {
-		f, err := os.Open(name)
+		f, err := k.openAgain(name)
 		if err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/readtext"
 	"port67/internal/textfile"
 	"port67/ops/capture"
 	"port67/ops/importer"
@@ -32,6 +33,8 @@ import (
 
 // rehearseJob holds the inputs of one rehearsal.
 type rehearseJob struct {
+	inputs readtext.Set // reads the files of the old server
+
 	from, leases, captures, servers []string
 	duids                           []string
 	config, reservations, mclt      string
@@ -102,6 +105,7 @@ func runRehearsal(inv *invocation.Invocation, c *cobra.Command, j *rehearseJob) 
 	if err != nil {
 		return err
 	}
+	defer j.inputs.Reset()
 	k, err := j.importJob()
 	if err != nil {
 		return err
@@ -120,13 +124,13 @@ func runRehearsal(inv *invocation.Invocation, c *cobra.Command, j *rehearseJob) 
 	}
 	o.Imported, o.Leases, o.TellsRemainder = k.made, leases.All(), k.command == "isc"
 	if k.command == "isc" && !o.Pair.Paired {
-		o.Pair = rehearse.ReadPair(&k.report, j.leases, os.ReadFile)
+		o.Pair = rehearse.ReadPair(&k.report, j.leases, k.readAgain)
 	}
 	o.SkipsReserved = k.command == "isc"
 	o.WritesNoLeases = slices.ContainsFunc(k.report.Entries, func(e importer.Entry) bool {
 		return e.Why == importer.NoLeaseFile
 	})
-	o.Sources = rehearse.ReadOmissions(os.ReadFile, &k.report, &leases.Report)
+	o.Sources = rehearse.ReadOmissions(k.readAgain, &k.report, &leases.Report)
 	if o.Config, err = j.edited(); err != nil {
 		return err
 	}
@@ -194,7 +198,7 @@ func (j *rehearseJob) options(c *cobra.Command) (o rehearse.Options, err error) 
 
 // importJob recognizes the old server, and converts its configuration.
 func (j *rehearseJob) importJob() (*importJob, error) {
-	b, err := os.ReadFile(j.from[0])
+	b, err := j.inputs.Named(j.from[0], readtext.Records) // An export of Windows may contain the leases.
 	if err != nil {
 		return nil, err
 	}
@@ -219,6 +223,8 @@ func (j *rehearseJob) importJob() (*importJob, error) {
 	}
 	k.config, k.beside, k.leases, k.resolve, k.local = j.from[0], j.from[1:], j.leases, j.resolve, j.local
 	k.duids = j.duids
+	k.files = &j.inputs
+	k.host = k.thisHost()
 	if err := k.readConfig(); err != nil {
 		return nil, err
 	}
@@ -233,7 +239,7 @@ func (j *rehearseJob) edited() (*config.Config, error) {
 	if j.config == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(j.config)
+	b, err := readtext.Bytes(j.config, readtext.Document)
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +251,7 @@ func (j *rehearseJob) edited() (*config.Config, error) {
 	if len(all) > 0 || j.reservations == "" {
 		return c, errors.Join(all...)
 	}
-	if b, err = os.ReadFile(j.reservations); err != nil {
+	if b, err = readtext.Bytes(j.reservations, readtext.Document); err != nil {
 		return nil, err
 	}
 	return c, devicetable.Put(c, j.reservations, b)

@@ -3,7 +3,6 @@ package migrate
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -36,7 +35,7 @@ func reportRehearsal(inv *invocation.Invocation, j *rehearseJob, k *importJob, r
 	noticed, harmless := r.Groups()
 	var findings []finding
 	if len(noticed)+len(r.Statements) > 0 {
-		sources := rehearse.ReadSources(&k.report, os.ReadFile)
+		sources := rehearse.ReadSources(&k.report, k.readAgain)
 		for _, g := range noticed {
 			findings = append(findings, finding{g, sources.Find(g), nil})
 		}

@@ -1,12 +1,9 @@
 package migrate
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,11 +15,9 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
-	"port67/internal/textfile"
 	"port67/internal/wallclock"
 	"port67/ops/importer/syncguard"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/dhcp/classify"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
 	"port67/storage/configfile"
@@ -41,9 +36,13 @@ settings of your site file, and apply the result if anything has changed. The co
 never asks. When it returns, the healthy nodes serve the result.
 
 The command exits with 1 and changes nothing in these cases, unless you add --accept:
-the first run; a new kind of statement that cannot be imported; hosts that share an
-address; the loss of a subnet, a range, a service address or many hosts; an edit that the
-site file lacks. docs/operations/provisioning.md has the steps for each system.`,
+the first run; a new kind of statement that cannot be imported; a served host that can no
+longer be imported; hosts that share an address; the loss of a subnet, a range, a service
+address or many hosts; an edit that the site file lacks.
+
+If a new host is left out for a reason that you can correct, the command applies the
+rest, and exits with 1 until you correct the host or add --accept.
+docs/operations/provisioning.md has the steps for each system.`,
 		syncISC(inv), syncKea(inv), syncDnsmasq(inv))
 }
 
@@ -87,7 +86,6 @@ type syncJob struct {
 	*importJob
 	run         syncguard.Run
 	folder      string
-	accept      bool
 	maxRemovals uint32
 }
 
@@ -113,8 +111,8 @@ the result. The help of the parent command lists the cases that need --accept.`
 	f := c.Flags()
 	f.StringVar(&j.run.Site, "site", "", "file with your own settings, in the format of dhcp.yaml")
 	f.StringVar(&j.folder, "state", syncFolderDefault, "folder for the lock, and for what you have accepted")
-	f.BoolVar(&j.accept, "accept", false,
-		"apply the files despite all refusals, and remember the kinds of statements that are not imported")
+	f.BoolVar(&j.run.Accept, "accept", false,
+		"apply the files despite all refusals, and remember the hosts and statements that are not imported")
 	f.Uint32Var(&j.maxRemovals, "max-removals", 0,
 		"number of hosts that one run may remove or move (default: a tenth of the hosts, and at least 10)")
 	return inv.Changes(c)
@@ -133,68 +131,14 @@ func runSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (err erro
 	if err != nil {
 		return err
 	}
-	j.run.After = &syncguard.State{}
-	if err := j.convert(); err != nil {
-		return err
-	}
-	if err := j.addSite(); err != nil {
-		return err
-	}
-	result, err := applySync(inv, c, j)
+	result, err := judgeSettled(inv, c, j)
 	if err != nil {
+		return err
+	}
+	if err := applySync(inv, c, j, result); err != nil {
 		return err
 	}
 	return reportSync(inv, j, result)
-}
-
-// convert converts the generated files, and records what they lose.
-func (j *syncJob) convert() error {
-	j.refusesEmpty = true
-	var failures syncguard.Failures
-	j.host = failures.Watch(j.host)
-	if err := j.convertConfig(); err != nil {
-		return err
-	}
-	if failures.Resolver != nil {
-		return fmt.Errorf("%s: %w", j.config, failures.Resolver)
-	}
-	j.run.Losses = j.run.After.Losses(&j.report, failures.Names, j.run.Before)
-	for i := range j.made.Subnets {
-		j.run.After.Subnets = append(j.run.After.Subnets, j.made.Subnets[i].Prefix)
-	}
-	return j.nothing
-}
-
-// addSite adds the settings of the site file to the converted configuration, and renders the result.
-func (j *syncJob) addSite() error {
-	site, err := os.ReadFile(j.run.Site)
-	if err != nil {
-		return err
-	}
-	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, classify.Accept)
-	if len(problems) > 0 {
-		var lines strings.Builder
-		for _, p := range problems {
-			fmt.Fprintf(&lines, "\n%v", p)
-		}
-		return fmt.Errorf("%s is invalid, or contradicts %s:%s", j.run.Site, j.run.Files, &lines)
-	}
-	text, _ := textfile.Lenient(site) // The file was decoded above.
-	for line := range strings.Lines(text) {
-		line = textfile.Trim(line)
-		if line != "" && !strings.HasPrefix(line, "#") {
-			j.run.After.SiteHasKeys = true
-		}
-	}
-	source, err := configfile.Encode(merged)
-	if err != nil {
-		return err
-	}
-	j.source = fmt.Sprintf("%s%s from %q and %q. Edit those files instead of this text.\n%s", syncedBegins,
-		j.command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
-	digest := sha256.Sum256([]byte(j.source))
-	j.run.After.Digest = hex.EncodeToString(digest[:])
-	return j.checkLength()
 }
 
 // syncResult is the outcome of a run.
@@ -206,6 +150,7 @@ type syncResult struct {
 	refusals []syncguard.Refusal // with --accept, the refusals that were overruled
 	preview  *adminv1.DiffConfigResponse
 	blocked  []*adminv1.Reservation // the new or changed hosts that cannot get their addresses yet
+	history  []*adminv1.Revision    // the stored revisions before the run, newest first
 	behind   []string               // the healthy nodes that have not applied the revision in time
 }
 
@@ -219,8 +164,11 @@ func (j *syncJob) revisionComment() string {
 	return "sync " + j.command + " " + filepath.Base(j.config)
 }
 
-// applySync applies the merged configuration unless a guard refuses it, and saves the state.
-func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncResult, error) {
+// refuses reports whether a guard holds back the files.
+func (j *syncJob) refuses(r *syncResult) bool { return len(r.refusals) > 0 && !j.run.Accept }
+
+// judgeSync compares the merged configuration with that of the cluster, and asks the guards.
+func judgeSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncResult, error) {
 	history, err := listRevisions(inv, c)
 	if err != nil {
 		return nil, err
@@ -229,14 +177,20 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncR
 	if err != nil {
 		return nil, err
 	}
-	r := &syncResult{refusals: j.run.OfFiles(), attended: base == 0 || j.accept || inv.DryRun}
+	r := &syncResult{refusals: j.run.OfFiles(), attended: base == 0 || j.run.Accept || inv.DryRun}
+	r.history = history
 	if base != 0 && j.run.Before.IsAt(history[0]) && j.run.Before.Digest == j.run.After.Digest {
 		r.revision = history[0].GetRevision() // A timer comes here most of the time, so no node parses the text.
 	} else if err := compareSync(inv, c, j, base, r); err != nil {
 		return nil, err
 	}
-	if len(r.refusals) > 0 && !j.accept {
-		return r, nil
+	return r, nil
+}
+
+// applySync applies the merged configuration unless a guard refuses it, and saves the state.
+func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *syncResult) error {
+	if j.refuses(r) {
+		return nil
 	}
 	if r.differs {
 		resp, err := invocation.CallWithin(inv, c, configchange.Timeout(j.source), adminv1.NewConfigServiceClient,
@@ -249,15 +203,15 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncR
 				Overwrite:        true, // The guards have judged the edits of others.
 			})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		r.revision = resp.GetRevision()
 		r.applied = !inv.DryRun
 	}
 	if inv.DryRun {
-		return r, nil
+		return nil
 	}
-	return r, finishSync(inv, c, j, r, history)
+	return finishSync(inv, c, j, r)
 }
 
 // baseOfSync returns the revision of the last run, or 0 if it is unknown. If the history has dropped that
@@ -358,10 +312,9 @@ func configAt(inv *invocation.Invocation, c *cobra.Command, revision uint64) (*c
 	return now, nil
 }
 
-// finishSync saves the state, and waits for the nodes. history is the one from before the run.
-func finishSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *syncResult,
-	history []*adminv1.Revision,
-) (err error) {
+// finishSync saves the state, and waits for the nodes.
+func finishSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *syncResult) (err error) {
+	history := r.history
 	if r.applied { // This read also waits until the answering node has applied the revision.
 		history, err = listRevisions(inv, c)
 	}

@@ -13,21 +13,13 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// reportSync prints the result of a run, and returns an error if the run was refused.
+// reportSync prints the result of a run. It returns an error if the run was refused or has left a host out.
 func reportSync(inv *invocation.Invocation, j *syncJob, r *syncResult) error {
-	refused := len(r.refusals) > 0 && !j.accept
-	var refusals, losses, blocked []any
+	refused := j.refuses(r)
+	unserved := j.run.Unserved()
+	var losses, blocked []any
 	for _, host := range r.blocked {
 		blocked = append(blocked, host.GetBlocked().ProtoReflect())
-	}
-	for _, refusal := range r.refusals {
-		refusals = append(refusals, []output.Field{
-			{Name: "guard", Value: string(refusal.Guard)},
-			{Name: "file", Value: refusal.File},
-			{Name: "line", Value: refusal.Line},
-			{Name: "text", Value: refusal.Text},
-			{Name: "remedy", Value: refusal.Remedy},
-		})
 	}
 	for _, loss := range j.run.Losses {
 		losses = append(losses, entryFields(loss.Entry))
@@ -37,7 +29,8 @@ func reportSync(inv *invocation.Invocation, j *syncJob, r *syncResult) error {
 		{Name: "unchanged", Value: !r.differs},
 		{Name: "applied", Value: r.applied},
 		{Name: "refused", Value: refused},
-		{Name: "refusals", Value: refusals},
+		{Name: "refusals", Value: refusalFields(r.refusals)},
+		{Name: "left_out", Value: refusalFields(unserved)},
 		{Name: "entries", Value: losses},
 		{Name: "blocked", Value: blocked},
 	}
@@ -58,9 +51,34 @@ func reportSync(inv *invocation.Invocation, j *syncJob, r *syncResult) error {
 			output.Join(r.behind), syncServedWait)
 	}
 	if refused {
-		return invocation.Exit(invocation.ExitRefused)
+		return errReported("nothing was changed", r.refusals)
+	}
+	if len(unserved) > 0 {
+		return errReported("the other hosts are served", unserved)
 	}
 	return nil
+}
+
+// errReported returns the error of a run that has printed its reasons. The text, which dhcpctl does not print
+// again, is complete in one line: the first reason, its remedy, and the outcome.
+func errReported(outcome string, reasons []syncguard.Refusal) error {
+	if len(reasons) > 1 {
+		outcome += "; --dry-run lists " + output.Count(uint64(len(reasons)), "reason")
+	}
+	return fmt.Errorf("%v (%s)%w", reasons[0], outcome, invocation.Exit(invocation.ExitRefused))
+}
+
+func refusalFields(refusals []syncguard.Refusal) (out []any) {
+	for _, refusal := range refusals {
+		out = append(out, []output.Field{
+			{Name: "guard", Value: string(refusal.Guard)},
+			{Name: "file", Value: refusal.File},
+			{Name: "line", Value: refusal.Line},
+			{Name: "text", Value: refusal.Text},
+			{Name: "remedy", Value: refusal.Remedy},
+		})
+	}
+	return out
 }
 
 // syncForPeople prints the result on standard output, and the details on standard error. The details of a run
@@ -74,16 +92,19 @@ func syncForPeople(inv *invocation.Invocation, j *syncJob, r *syncResult, wide b
 		syncNews(inv, j, r)
 	}
 	printFirst(inv, humanize.Each(r.refusals, func(refusal syncguard.Refusal) string {
-		if j.accept {
+		if j.run.Accept {
 			return "accepted: " + refusal.Cause()
 		}
 		return "refused: " + refusal.String()
 	}))
-	if len(r.refusals) > 0 && !j.accept {
+	if j.refuses(r) {
 		fmt.Fprintf(inv.Err, "dhcpctl: nothing was changed: the cluster stays at revision %d; --dry-run shows the "+
 			"whole preview\n", r.revision)
 		return nil
 	}
+	printFirst(inv, humanize.Each(j.run.Unserved(), func(host syncguard.Refusal) string {
+		return "not served: " + host.String()
+	}))
 	result := &adminv1.ApplyConfigResponse{Revision: r.revision, Unchanged: !r.differs}
 	return configchange.Report(inv, result, j.name()+" is active")
 }
@@ -100,7 +121,7 @@ func syncNews(inv *invocation.Invocation, j *syncJob, r *syncResult) {
 		warnings = r.preview.GetWarnings()
 	}
 	if len(r.refusals) == 0 {
-		warnings = append(humanize.Each(j.run.MoreFrequent(), syncguard.Refusal.Cause), warnings...)
+		warnings = append(humanize.Each(j.run.Warnings(), syncguard.Refusal.Cause), warnings...)
 	}
 	printFirst(inv, humanize.Each(warnings, func(w string) string { return "warning: " + w }))
 }

@@ -71,6 +71,8 @@ func (t *translator) prepare() {
 	t.findAddresses()
 	t.findLinks()
 	t.completeHosts()
+	t.borrowSubnets()
+	t.listHosts()
 	t.patterns()
 	t.domainsOfSubnets()
 	t.planTFTP()

@@ -22,6 +22,7 @@ type Sources struct {
 	Addrs []string
 	// Interfaces holds the same addresses by interface.
 	Interfaces []Interface
+	Site       importer.Site
 }
 
 // line is one setting: a key and the value after "=".
@@ -218,16 +219,32 @@ func (t *translator) file(l *line, name, key string, depth int) error {
 	}
 	if err != nil {
 		t.Say(l.Place, importer.Omitted, fmt.Sprintf("%s cannot be read", name),
-			"copy the file next to "+path.Base(l.File))
+			t.whenMissing("copy the file next to "+path.Base(l.File)))
 		return nil
 	}
 	t.Say(l.Place, importer.Imported, "", "")
 	return t.read(name, src, key, depth+1)
 }
 
+// whenMissing returns the remedy for a missing file or folder, which is forCopies unless the files are in
+// place.
+func (t *translator) whenMissing(forCopies string) string {
+	if t.from.Site.InPlace {
+		return "restore it, or correct its name"
+	}
+	return forCopies
+}
+
 // copies returns the paths that a file or folder may have been copied to: next to the including file or the
-// main file, either alone or with some of its parent folders.
+// main file, either alone or with some of its parent folders. If the files are in place, only a relative
+// name has other paths, because the working folder of dnsmasq is not known.
 func (t *translator) copies(l *line, name string) []string {
+	if t.from.Site.InPlace && path.IsAbs(name) {
+		return nil
+	}
+	if t.from.Site.InPlace {
+		return []string{path.Join(path.Dir(l.File), name), path.Join(path.Dir(t.out.File), name)}
+	}
 	var out []string
 	for rest := strings.TrimPrefix(path.Clean(name), "/"); rest != ""; _, rest, _ = strings.Cut(rest, "/") {
 		for _, file := range []string{l.File, t.out.File} {
@@ -297,7 +314,7 @@ func (t *translator) folder(l *line, value, key string, depth int) error {
 	switch {
 	case !ok:
 		t.Say(l.Place, importer.Omitted, "the folder "+parts[0]+" cannot be read",
-			"copy the folder next to "+path.Base(t.out.File)+", or run the import on the dnsmasq host")
+			t.whenMissing("copy the folder next to "+path.Base(t.out.File)+", or run the import on the dnsmasq host"))
 		return nil
 	case path.Clean(dir) != path.Clean(parts[0]):
 		t.Say(l.Place, importer.Changed, "the folder "+dir+" was read instead of "+parts[0], "")

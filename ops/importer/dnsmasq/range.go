@@ -232,6 +232,9 @@ func tagsOf(r *span) []string {
 
 // addDefaultOptions adds dnsmasq's default options, which name dnsmasq as the router and the DNS server.
 func (t *translator) addDefaultOptions(v *importer.Value, s *subnet, settled map[uint16]bool) {
+	if s.Line == 0 {
+		return // The subnet is borrowed from the site, so dnsmasq has no role in it.
+	}
 	if !settled[3] && !t.settled[3] {
 		t.addOwnAddress(v, s, 3, "router", t.own(s))
 	}

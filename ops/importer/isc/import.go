@@ -4,7 +4,7 @@
 // they end. They are converted to Kea's format, from which package kea builds our configuration: scope.go
 // collects networks, pools and hosts, parameter.go, times.go, option.go and computed.go convert their
 // settings, and class.go, expression.go and formatted.go convert classes. lease.go and leasehosts.go read
-// lease files.
+// lease files, and site.go adds what is needed to follow a generated file.
 //
 // The package opens no files itself; the caller supplies a function for that. Statements that it does not
 // understand are reported as not imported, and anything that they restrict is not opened to all clients.
@@ -35,6 +35,7 @@ type Sources struct {
 	// StableNames names generated classes after their tests instead of their lines, so that the names stay when
 	// lines move.
 	StableNames bool
+	Site        importer.Site
 }
 
 // Import is ImportFrom for a single configuration file.
@@ -90,6 +91,7 @@ func translate(f importer.File, from Sources) (*translator, []*statement, error)
 		suffixes: make(map[string]int), isIgnored: make(map[string]bool),
 		leaseFiles: from.Leases, deleted: make(map[string]bool), stableNames: from.StableNames,
 	}
+	t.site = from.Site
 	file, err := t.parse(f.Name, f.Text, from.Open)
 	if err != nil {
 		return nil, nil, err
@@ -125,6 +127,8 @@ func (t *translator) convert(file []*statement) {
 	t.countBootFiles(file)
 	t.root = &scope{value: t.out}
 	t.collect(file, t.root)
+	t.borrowSubnets()
+	t.listHosts()
 	t.disjoint()
 	t.linkWide("ignore-client-uids")
 	t.linkWide("one-lease-per-client")
@@ -152,6 +156,7 @@ type translator struct {
 	options options
 
 	stableNames bool
+	site        importer.Site
 
 	leaseFiles map[string][]byte
 	deleted    map[string]bool // the names of the hosts that a lease file marks as deleted

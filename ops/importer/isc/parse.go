@@ -63,8 +63,10 @@ type parser struct {
 	octets *int // total size of all files read so far
 	depth  int
 	root   string // the name of the main configuration file
-	say    func(at importer.Place, v importer.Verdict, why, todo string)
-	err    error
+	// inPlace is set if no copy stands in for a missing include.
+	inPlace bool
+	say     func(at importer.Place, v importer.Verdict, why, todo string)
+	err     error
 	// grammar is nil for a lease file, because dhcpd has written it.
 	grammar *grammar
 }
@@ -73,6 +75,7 @@ type parser struct {
 func (t *translator) parse(name string, src []byte, open importer.Open) ([]*statement, error) {
 	p := newParser(name, src, open)
 	p.root, p.say = name, t.Say
+	p.inPlace = t.site.InPlace
 	p.grammar = &grammar{report: &t.Report, forms: standardForms()}
 	out := p.statements("")
 	return out, p.err
@@ -346,6 +349,10 @@ func (p *parser) include(s *statement, in string) []*statement {
 		p.say(s.Place, importer.Imported, "", "") // Key files are needed only for DNS updates.
 		return nil
 	}
+	if err != nil && p.inPlace {
+		p.fail(s.Place, "include %q: %v: restore the file, or correct its name", name, err)
+		return nil
+	}
 	if err != nil {
 		p.fail(s.Place, "include %q: %v; the file is not next to the configuration either: copy it there", name,
 			err)
@@ -355,6 +362,7 @@ func (p *parser) include(s *statement, in string) []*statement {
 	*p.octets += len(src)
 	inner.octets, inner.depth, inner.root, inner.say = p.octets, p.depth+1, p.root, p.say
 	inner.grammar = p.grammar
+	inner.inPlace = p.inPlace
 	if inner.depth > depthMax || *p.octets > octetsMax {
 		p.fail(s.Place, "include %q: more than %d levels or %d MiB: does the file include itself?", name,
 			depthMax, octetsMax>>20)
@@ -380,12 +388,18 @@ func (p *parser) find(s *statement, name string) (full string, src []byte, err e
 	if src, err = p.open(full); err == nil {
 		return full, src, nil
 	}
+	if p.inPlace && filepath.IsAbs(name) {
+		return "", nil, err
+	}
 	rest := strings.TrimPrefix(filepath.Clean(name), "/")
 	for ; rest != ""; _, rest, _ = strings.Cut(rest, "/") {
 		beside := filepath.Join(filepath.Dir(p.root), rest)
 		if src, wrong := p.open(beside); wrong == nil {
 			p.say(s.Place, importer.Changed, "the file does not exist at this path, so it was read from "+beside, "")
 			return beside, src, nil
+		}
+		if p.inPlace {
+			break // A relative name may start in the folder of the main file, but keeps its folders.
 		}
 	}
 	return "", nil, err

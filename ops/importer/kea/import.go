@@ -65,6 +65,7 @@ type Sources struct {
 	Open importer.Open
 	// ServerDUIDs holds the files in which DHCPv6 servers store their DUID (ServerDUIDFile).
 	ServerDUIDs []importer.File
+	Site        importer.Site
 }
 
 // ImportFrom is Import for several files.
@@ -93,7 +94,8 @@ func translate(from Sources) (*translator, error) {
 	}
 	var four, six *protocolRoot
 	for _, f := range from.Files {
-		read, err := parse(f.Name, f.Text, from.Open)
+		p := &parser{open: from.Open, inPlace: from.Site.InPlace}
+		read, err := p.file(f.Name, f.Text)
 		if err != nil {
 			return nil, err
 		}
@@ -104,9 +106,9 @@ func translate(from Sources) (*translator, error) {
 		found := len(from.Files) > 1 && file.get("DhcpDdns") != nil
 		t.ddns = cmp.Or(t.ddns, file.get("DhcpDdns"))
 		for _, one := range []struct {
-			key string
-			to  **protocolRoot
-		}{{"Dhcp4", &four}, {"Dhcp6", &six}} {
+			key, subnets string
+			to           **protocolRoot
+		}{{"Dhcp4", "subnet4", &four}, {"Dhcp6", "subnet6", &six}} {
 			dhcp := file.get(one.key)
 			if dhcp == nil || dhcp.form != isObject {
 				continue
@@ -117,6 +119,8 @@ func translate(from Sources) (*translator, error) {
 						": pass only one file per protocol"}
 			}
 			*one.to = &protocolRoot{file, dhcp}
+			t.borrowSubnets(from.Site, dhcp, one.subnets)
+			t.listHosts(dhcp)
 		}
 		if !found {
 			return nil, noDHCP(f.Name, file)

@@ -107,6 +107,8 @@ type parser struct {
 	open   importer.Open
 	stack  []source // the innermost file last
 	octets int
+	// inPlace is set if no copy stands in for a missing include.
+	inPlace bool
 	parseResult
 	err *importer.SyntaxError
 }
@@ -120,7 +122,11 @@ type parseResult struct {
 
 // parse parses a file, which must contain exactly one value.
 func parse(name string, src []byte, open importer.Open) (*parseResult, error) {
-	p := &parser{open: open}
+	return (&parser{open: open}).file(name, src)
+}
+
+// file parses the main file.
+func (p *parser) file(name string, src []byte) (*parseResult, error) {
 	p.push(name, src)
 	p.root = p.value(nil, "", 0)
 	if p.err == nil {
@@ -240,6 +246,10 @@ func (p *parser) include() {
 	name = name[1 : len(name)-1]
 	p.skip(len(inside) + 2)
 	full, octets, err := p.find(at.file, name)
+	if err != nil && p.inPlace {
+		p.failAt(at, "include %q: %v: restore the file, or correct its name", name, err)
+		return
+	}
 	if err != nil {
 		p.failAt(at, "include %q: %v: copy the file next to the configuration, or correct its name", name, err)
 		return
@@ -270,7 +280,9 @@ func (p *parser) find(from, name string) (string, []byte, error) {
 	if !filepath.IsAbs(name) {
 		names = []string{filepath.Join(beside, name), filepath.Clean(name)}
 	}
-	names = append(names, filepath.Join(beside, filepath.Base(name)))
+	if !p.inPlace {
+		names = append(names, filepath.Join(beside, filepath.Base(name)))
+	}
 	var first error
 	var tried []string
 	for _, full := range names {

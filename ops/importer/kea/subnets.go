@@ -176,7 +176,7 @@ func (t *translator) subnetID(n *node, s *subnet) {
 // that order. Other subnets keep their positions.
 func (t *translator) orderByID() {
 	all := t.draft.subnets
-	if slices.ContainsFunc(all, func(s *subnet) bool { return s.id == 0 }) {
+	if slices.ContainsFunc(all, func(s *subnet) bool { return s.id == 0 && s.at.line != 0 }) {
 		return // Kea numbers such subnets in file order.
 	}
 	type place struct {

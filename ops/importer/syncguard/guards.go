@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/humanize"
+	"port67/ops/importer"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 )
@@ -27,6 +29,8 @@ const (
 	Disappearance Guard = "disappearance"
 	Edit          Guard = "edit"
 	Conflict      Guard = "conflict"
+	// LeftOut fails a run, but holds back no change.
+	LeftOut Guard = "left_out"
 )
 
 // Refusal is one reason why a run needs a person. Line is 0 if the reason concerns the whole file.
@@ -58,9 +62,30 @@ const (
 type Run struct {
 	Files, Site string  // the names of all generated files, and of the site file
 	MaxRemovals *uint32 // nil for the default
-	Before      *State  // after the last successful run
-	After       *State  // if this run succeeds
-	Losses      []Loss
+	Accept      bool    // a person accepts all refusals, and all hosts that are left out
+	Before      *State  // after the last run that was not refused
+
+	// Begin sets the other fields anew for each reading of the files.
+	After   *State // if this run is not refused
+	Losses  []Loss
+	Lost    []string // the hosts that the reading removes or moves; OfConfig completes the list
+	leftOut []leftOutHost
+}
+
+// Begin records a reading of the generated files, of which made is the result. failed holds the files,
+// folders and names that could not be read or resolved.
+func (r *Run) Begin(report *importer.Report, made *config.Config, failed []string) {
+	came, of := report.Came(importer.Reservation)
+	r.After = &State{Lost: of - came}
+	r.Lost = nil
+	r.leftOut = findLeftOut(report, made)
+	r.recordLeftOut()
+	r.recordLosses(report, failed)
+	for i := range made.Subnets {
+		if p := made.Subnets[i].Prefix; !slices.Contains(report.Borrowed, p) {
+			r.After.Subnets = append(r.After.Subnets, p)
+		}
+	}
 }
 
 // OfFiles returns the refusals that follow from the files alone.
@@ -177,16 +202,18 @@ func (r *Run) OfConfig(now, next *config.Config) (out []Refusal) {
 		}
 	}
 	lost, all := lostHosts(now, next)
-	if len(lost) > 0 {
-		out = append(out, r.refusals(r.mayCostHost)...)
-	}
+	names := humanize.Each(lost, func(old *config.Reservation) string {
+		return strings.TrimSpace(old.Hostname + " " + old.Names()[0])
+	})
+	r.Lost = slices.Concat(names, r.Lost)
+	out = append(out, r.ofLostHosts(lost, now, next)...)
 	limit := (&config.Source{MaxRemovals: r.MaxRemovals}).LossesMax(all)
 	if len(lost) > limit {
 		out = append(out, Refusal{
 			Guard: Removals,
 			File:  r.Files,
 			Text: fmt.Sprintf("%d of %d hosts would be removed or moved, such as %s, and --max-removals allows %d",
-				len(lost), all, lost[0], limit),
+				len(lost), all, names[0], limit),
 			Remedy: checkGenerator,
 		})
 	}
@@ -206,9 +233,9 @@ type promise struct {
 	prefix     netip.Prefix
 }
 
-// lostHosts returns an identifier of each reservation of now that next removes or moves, and the number of
-// all reservations of now. It skips the reservations that commands have added, because the nodes keep them.
-func lostHosts(now, next *config.Config) (lost []string, all int) {
+// lostHosts returns the reservations of now that next removes or moves, and the number of all reservations of
+// now. It skips the reservations that commands have added, because the nodes keep them.
+func lostHosts(now, next *config.Config) (lost []*config.Reservation, all int) {
 	promised := make(map[promise]bool)
 	eachHost(next, func(r *config.Reservation) {
 		for _, name := range r.Names() {
@@ -226,7 +253,7 @@ func lostHosts(now, next *config.Config) (lost []string, all int) {
 			keepsAddress := promised[promise{identifier: name, address: r.Address}]
 			keepsPrefix := promised[promise{identifier: name, prefix: r.Prefix}]
 			if !keepsAddress || !keepsPrefix {
-				lost = append(lost, strings.TrimSpace(r.Hostname+" "+name))
+				lost = append(lost, r)
 				return
 			}
 		}

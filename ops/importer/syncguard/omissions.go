@@ -12,7 +12,8 @@ import (
 // Loss is an element that was not imported, or a host that shares its address with another host.
 type Loss struct {
 	*importer.Entry
-	// kind identifies the loss across runs and releases, so it contains no line and no wording of ours.
+	// kind identifies the loss across runs and releases, so it contains no line and no wording of ours. It is
+	// empty if the loss leaves a host out, because such hosts are judged one by one.
 	kind string
 }
 
@@ -24,20 +25,26 @@ const (
 	subjectMark = " of "
 )
 
-// Losses returns the losses of a report, and records them in s. failed holds the files, folders and names
-// that could not be read or resolved. before is the state whose accepted keywords stay accepted.
-func (s *State) Losses(report *importer.Report, failed []string, before *State) (out []Loss) {
-	s.Accepted = make(map[string]int)
-	for kind := range before.Accepted {
+// recordLosses finds the losses of a report, and writes their kinds into the next state. Accepted keywords
+// stay accepted.
+func (r *Run) recordLosses(report *importer.Report, failed []string) {
+	r.Losses = nil
+	r.After.Accepted = make(map[string]int)
+	for kind := range r.Before.Accepted {
 		if !strings.Contains(kind, subjectMark) {
-			s.Accepted[kind] = 0
+			r.After.Accepted[kind] = 0
 		}
 	}
-	came, of := report.Came(importer.Reservation)
-	s.Lost = of - came
+	ofHosts := make(map[*importer.Entry]bool)
+	for i := range r.leftOut {
+		for _, e := range r.leftOut[i].reasons {
+			ofHosts[e] = true
+		}
+	}
 	for i := range report.Entries {
 		loss := Loss{Entry: &report.Entries[i]}
 		switch {
+		case ofHosts[loss.Entry]:
 		case loss.Verdict == importer.Omitted:
 			loss.kind = kindOf(loss.Entry, failed)
 		case strings.HasPrefix(loss.Why, importer.MarkSharedAddress):
@@ -45,10 +52,11 @@ func (s *State) Losses(report *importer.Report, failed []string, before *State) 
 		default:
 			continue
 		}
-		s.Accepted[loss.kind]++
-		out = append(out, loss)
+		if loss.kind != "" {
+			r.After.Accepted[loss.kind]++
+		}
+		r.Losses = append(r.Losses, loss)
 	}
-	return out
 }
 
 var indexes = regexp.MustCompile(`\[\d+\]`)
@@ -81,7 +89,7 @@ func kindOf(e *importer.Entry, failed []string) string {
 func (r *Run) refusals(is func(Loss) bool) (out []Refusal) {
 	reported := make(map[string]bool)
 	for _, loss := range slices.Backward(r.Losses) { // Generators usually add hosts at the end.
-		if !reported[loss.kind] && is(loss) {
+		if loss.kind != "" && !reported[loss.kind] && is(loss) {
 			reported[loss.kind] = true
 			out = append(out, loss.refusal(r.After.Accepted[loss.kind]))
 		}
@@ -90,9 +98,18 @@ func (r *Run) refusals(is func(Loss) bool) (out []Refusal) {
 	return out
 }
 
-// MoreFrequent describes the kinds that have become more frequent. That alone refuses no run, because
-// generators repeat statements for each host, and write hosts that the old server does not serve either.
-func (r *Run) MoreFrequent() []Refusal { return r.refusals(r.isMoreFrequent) }
+// Warnings describes the kinds that have become more frequent, and the hosts that are newly left out and need
+// no person. Neither refuses a run, because generators repeat statements for each host, and write hosts that
+// the old server does not serve either.
+func (r *Run) Warnings() []Refusal {
+	out := r.refusals(r.isMoreFrequent)
+	for _, h := range r.newlyLeftOut() {
+		if r.After.LeftOut[h.key()] == harmless {
+			out = append(out, h.describe(LeftOut, "is left out"))
+		}
+	}
+	return out
+}
 
 func (r *Run) isMoreFrequent(l Loss) bool {
 	return r.After.Accepted[l.kind] > r.Before.Accepted[l.kind]
@@ -100,13 +117,8 @@ func (r *Run) isMoreFrequent(l Loss) bool {
 
 // isNew reports whether nobody has accepted a loss.
 func (r *Run) isNew(l Loss) bool {
-	_, accepted := r.Before.Accepted[l.kind]
-	return !accepted || l.kind == sharedKind && r.isMoreFrequent(l)
-}
-
-// mayCostHost reports whether a loss may be the reason why a host is removed or loses its address.
-func (r *Run) mayCostHost(l Loss) bool {
-	return r.isMoreFrequent(l) && (r.After.Lost > r.Before.Lost || strings.HasPrefix(l.kind, "fixed-"))
+	_, known := r.Before.Accepted[l.kind]
+	return !known || l.kind == sharedKind && r.isMoreFrequent(l)
 }
 
 // mayCostSetting reports whether a loss may be the reason why a setting is removed.

@@ -32,9 +32,10 @@ func refusalsAfter(t *testing.T, accepted, next string) []Refusal {
 		if err != nil {
 			t.Fatal(err)
 		}
-		run := Run{Before: before, After: &State{}}
-		run.Losses = run.After.Losses(&in.Report, failures.Names, before)
+		run := Run{Before: before, Accept: text == accepted}
+		run.Begin(&in.Report, in.Config, failures.Names)
 		refusals = append(run.OfFiles(), run.OfConfig(now, in.Config)...)
+		refusals = append(refusals, run.Unserved()...)
 		now = in.Config
 		before = run.After
 	}
@@ -61,12 +62,12 @@ func TestLosses_WhatAnAcceptedKindExcuses(t *testing.T) {
 		},
 		{name: "the same name", accepted: host(1, "bad1", ""), next: host(2, "good", "") + host(1, "bad1", "")},
 		{"surplus words in another statement", "min-secs 1 s;", "min-secs 1 s;\nmax-lease-time 9 h;", Omission, 3},
-		{"a longer name", host(1, "bad1", ""), host(1, "bad10", ""), Omission, 2},
+		{"a longer name", host(1, "bad1", ""), host(1, "bad10", ""), LeftOut, 2},
 		{"another name in an option", "option routers bad1;", "option routers bad2;", Omission, 2},
 		{"a served host becomes invalid", host(2, "10.67.0.0", "") + first, host(2, "10.67.0.0", "") + host(1, "10.67.255.255", ""), Omission, 3},
 		{"a served host is mistyped", host(2, "10.9.0.2", "") + first, host(2, "10.9.0.2", "") + host(1, "10.76.0.11", ""), Omission, 3},
 		{name: "a further host without a card", accepted: "host a { fixed-address 10.67.0.5; }", next: "host a { fixed-address 10.67.0.5; } host b { fixed-address 10.67.0.6; }"},
-		{name: "hosts that dhcpd does not serve either", accepted: host(1, "10.9.0.1", ""), next: host(1, "10.9.0.1", "") + host(2, "10.9.0.2", "")},
+		{"a further host outside the subnets", host(1, "10.9.0.1", ""), host(1, "10.9.0.1", "") + host(2, "10.9.0.2", ""), LeftOut, 3},
 		{"a shared address", first, first + host(2, "10.67.0.11", ""), SharedAddress, 3},
 		{name: "the same shared address", accepted: first + host(2, "10.67.0.11", ""), next: first + host(2, "10.67.0.11", "")},
 		{

@@ -14,6 +14,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"port67/internal/atomicfile"
+	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -38,6 +39,8 @@ type State struct {
 	Lost        int            `json:"lost"`     // the number of hosts that were left out
 	Subnets     []netip.Prefix `json:"subnets"`  // of the generated files
 	SiteHasKeys bool           `json:"site_has_keys"`
+
+	LeftOut map[string]Standing `json:"left_out"` // by a text that identifies the host
 
 	stored []byte // the text of the file; nil before the first run
 }
@@ -68,7 +71,7 @@ func errFolder(cause error) error {
 // Load returns the state in a folder, or an empty state before the first run.
 func Load(dir string) (*State, error) {
 	path := filepath.Join(dir, stateFile)
-	text, err := os.ReadFile(path)
+	text, err := readtext.Bytes(path, readtext.Document)
 	if errors.Is(err, fs.ErrNotExist) {
 		return &State{}, nil
 	}

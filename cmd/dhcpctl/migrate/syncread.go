@@ -1,0 +1,133 @@
+package migrate
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"port67/cmd/dhcpctl/invocation"
+	"port67/internal/readtext"
+	"port67/internal/textfile"
+	"port67/ops/importer"
+	"port67/ops/importer/syncguard"
+	"port67/server/dhcp/classify"
+	"port67/storage/configfile"
+)
+
+const (
+	// syncRest is the time for which the files must stay unchanged before a host is removed.
+	syncRest = time.Second
+	// syncReadingsMax is the number of readings after which a run gives up on files that keep changing.
+	syncReadingsMax = 5
+)
+
+// judgeSettled reads and judges the files. A file that is being written lacks hosts, so a reading that loses
+// hosts counts only if the previous reading has lost the same hosts, and nobody has written to its files for
+// syncRest. Equal readings alone would not do, because a busy generator can be caught twice at one place.
+func judgeSettled(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncResult, error) {
+	defer j.files.Reset()
+	var lost []string
+	rewritten := ""
+	for n := 1; ; n++ {
+		if err := j.readFiles(inv); err != nil {
+			return nil, err
+		}
+		r, err := judgeSync(inv, c, j)
+		if err != nil {
+			return nil, err
+		}
+		confirmed := rewritten == "" && slices.Equal(lost, j.run.Lost)
+		if len(j.run.Lost) == 0 || confirmed || j.refuses(r) || inv.DryRun {
+			return r, nil
+		}
+		if n == syncReadingsMax {
+			return nil, j.errUnsettled(rewritten)
+		}
+		lost = j.run.Lost
+		if !inv.Sleep(c.Context(), syncRest) {
+			return nil, c.Context().Err()
+		}
+		rewritten = j.files.Rewritten()
+	}
+}
+
+func (j *syncJob) errUnsettled(rewritten string) error {
+	if rewritten == "" {
+		rewritten = j.run.Files
+	}
+	return fmt.Errorf("%s: nothing was changed, because the file keeps changing and lacks the host %s: "+
+		"repeat the command when the provisioning system has finished writing", rewritten, j.run.Lost[0])
+}
+
+// readFiles converts the generated files, adds the site file, and records what the result lacks.
+func (j *syncJob) readFiles(inv *invocation.Invocation) error {
+	j.files.Reset()
+	site, err := j.files.Named(j.run.Site, readtext.Document)
+	if err != nil {
+		return withRemedy(err, "give --site a file that this user can read, which may be empty")
+	}
+	j.site = importer.Site{InPlace: true, Subnets: configfile.Prefixes(site)}
+	if err := j.convert(); err != nil {
+		return withRemedy(err, "let the provisioning system write the file, or correct its name or its permissions")
+	}
+	return j.addSite(inv, site)
+}
+
+// withRemedy adds a remedy to an error of the file system.
+func withRemedy(err error, remedy string) error {
+	if _, ok := errors.AsType[*fs.PathError](err); ok {
+		return fmt.Errorf("%w: %s", err, remedy)
+	}
+	return err
+}
+
+// convert converts the generated files, and records what they lose.
+func (j *syncJob) convert() error {
+	j.refusesEmpty = true
+	var failures syncguard.Failures
+	j.host = failures.Watch(j.thisHost())
+	if err := j.convertConfig(); err != nil {
+		return err
+	}
+	if failures.Resolver != nil {
+		return fmt.Errorf("%s: %w", j.config, failures.Resolver)
+	}
+	j.run.Begin(&j.report, j.made, failures.Names)
+	return j.nothing
+}
+
+// addSite adds the settings of the site file to the converted configuration, and renders the result.
+func (j *syncJob) addSite(inv *invocation.Invocation, site []byte) error {
+	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, classify.Accept)
+	if len(problems) > 0 {
+		for _, p := range problems[1:] {
+			fmt.Fprintln(inv.Err, p)
+		}
+		return fmt.Errorf("%s is invalid, or contradicts %s, so correct it: %v", j.run.Site, j.run.Files,
+			problems[0])
+	}
+	text, _ := textfile.Lenient(site) // The file was decoded above.
+	for line := range strings.Lines(text) {
+		line = textfile.Trim(line)
+		if line != "" && !strings.HasPrefix(line, "#") {
+			j.run.After.SiteHasKeys = true
+		}
+	}
+	source, err := configfile.Encode(merged)
+	if err != nil {
+		return err
+	}
+	j.source = fmt.Sprintf("%s%s from %q and %q. Edit those files instead of this text.\n%s", syncedBegins,
+		j.command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
+	digest := sha256.Sum256([]byte(j.source))
+	j.run.After.Digest = hex.EncodeToString(digest[:])
+	return j.checkLength()
+}

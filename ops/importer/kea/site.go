@@ -1,0 +1,86 @@
+package kea
+
+import (
+	"net/netip"
+
+	"port67/ops/importer"
+)
+
+// borrowSubnets adds the subnets of the site that global reservations need to obj, the Dhcp4 or Dhcp6 object
+// whose subnets are listed under key.
+func (t *translator) borrowSubnets(site importer.Site, obj *node, key string) {
+	var declared []netip.Prefix
+	for _, level := range append([]*node{obj}, itemsOf(obj, "shared-networks")...) {
+		for _, s := range itemsOf(level, key) {
+			p, _ := netip.ParsePrefix(textOf(s, "subnet")) // An invalid prefix overlaps nothing.
+			declared = append(declared, p)
+		}
+	}
+	var addresses []netip.Addr
+	for _, r := range itemsOf(obj, "reservations") {
+		for _, text := range hostOf(r).Addresses {
+			if a, err := netip.ParseAddr(text); err == nil && a.Is4() == (key == "subnet4") {
+				addresses = append(addresses, a)
+			}
+		}
+	}
+	for _, p := range t.out.Report.Borrow(site, declared, addresses) {
+		at := importer.Place{File: obj.file, Element: "subnet " + p.String()}
+		if obj.get(key) == nil {
+			obj.members = append(obj.members, member{key, nodeOf(&importer.Value{Form: importer.List}, obj)})
+		}
+		v := &importer.Value{Place: at, Form: importer.Object}
+		v.Set("subnet", importer.NewText(at, p.String()))
+		list := obj.get(key)
+		list.items = append(list.items, nodeOf(v, list))
+	}
+}
+
+// listHosts adds the reservations in n to the report.
+func (t *translator) listHosts(n *node) {
+	for _, r := range itemsOf(n, "reservations") {
+		t.out.Report.Hosts = append(t.out.Report.Hosts, hostOf(r))
+	}
+	for _, key := range []string{"shared-networks", "subnet4", "subnet6"} {
+		for _, inner := range itemsOf(n, key) {
+			t.listHosts(inner)
+		}
+	}
+}
+
+// hostOf returns the host that a reservation declares.
+func hostOf(r *node) importer.Host {
+	placeOf := func(n *node) importer.Place {
+		return importer.Place{File: n.file, Line: n.line, Column: n.column, Element: n.element}
+	}
+	h := importer.Host{Place: placeOf(r), Name: textOf(r, "hostname")}
+	add := func(to *[]string, key string) {
+		n := r.get(key)
+		if n == nil {
+			return
+		}
+		for _, part := range append([]*node{n}, n.items...) {
+			h.Parts = append(h.Parts, placeOf(part))
+			if part.form != isList && !part.empty() {
+				*to = append(*to, part.text)
+			}
+		}
+	}
+	for _, id := range reservationIdentifiers {
+		add(&h.Identifiers, id.key)
+	}
+	for _, key := range []string{"ip-address", "ip-addresses", "prefixes"} {
+		add(&h.Addresses, key)
+	}
+	return h
+}
+
+// IdentifiersOf returns the octets of those identifiers of a host that are valid.
+func IdentifiersOf(h *importer.Host) (out [][]byte) {
+	for _, text := range h.Identifiers {
+		if octets, err := parseOctets(text); err == nil {
+			out = append(out, octets)
+		}
+	}
+	return out
+}
