@@ -17,8 +17,8 @@ func DecodeOver(base *config.Config, name string, src []byte, checks ...Check) (
 	return decodeInto(base, name, src, pieceLen, checks)
 }
 
-// Prefixes returns the prefixes of the subnets in a file for DecodeOver. It ignores all problems, because such
-// a file need not be valid without its base.
+// Prefixes returns the prefixes of the subnets in a file for DecodeOver. It ignores all problems, because
+// such a file need not be valid without its base.
 func Prefixes(src []byte) (out []netip.Prefix) {
 	c := new(config.Config)
 	_, _ = decodeInto(c, "", src, pieceLen, nil) // DecodeOver reports the problems.

@@ -325,7 +325,7 @@ func dnsmasqJob() *importJob {
 	k := newJob("dnsmasq", "dnsmasq")
 	k.readLeases = k.readWholeFile(dnsmasq.ReadLeases)
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
-		from := dnsmasq.Sources{Open: k.host.Open, List: k.host.List, Site: k.site}
+		from := dnsmasq.Sources{Open: k.host.Open, List: k.host.List, Site: k.site, Refusal: k.files.Refusal}
 		if k.local {
 			if err := addInterfaces(&from); err != nil {
 				return nil, err

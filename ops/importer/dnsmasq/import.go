@@ -32,6 +32,9 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	if err := t.readDebianFolder(name); err != nil {
 		return nil, err
 	}
+	if from.Refusal != nil && from.Refusal() != nil {
+		return nil, from.Refusal()
+	}
 	t.orderLines()
 	for i := range t.lines {
 		t.line(&t.lines[i])

@@ -23,6 +23,8 @@ type Sources struct {
 	// Interfaces holds the same addresses by interface.
 	Interfaces []Interface
 	Site       importer.Site
+	// Refusal, unless it is nil, returns an error if Open or List has refused a file that exists.
+	Refusal func() error
 }
 
 // line is one setting: a key and the value after "=".
