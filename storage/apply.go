@@ -203,6 +203,8 @@ func (s *State) dispatchCluster(c Command) Result {
 		return s.changeReceivers(c)
 	case NoteSource, PauseSource, PutSourceKey:
 		return s.changeSource(c)
+	case NoteSync:
+		return s.noteSync(c)
 	case ChangeAuthority:
 		return s.changeAuthority(c)
 	case SetLevel:

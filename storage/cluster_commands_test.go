@@ -200,7 +200,7 @@ func everyKind() []Command {
 		AddToken{}, UseToken{}, SetLevel{}, Checkpoint{}, ReplaceNode{}, PutAccount{}, DeleteAccount{},
 		AddAPIToken{}, RevokeAPIToken{}, Audited{Command: Tick{}},
 		LeadZones{}, NoteRecords{}, PutZoneKey{}, DeleteZoneKey{}, RetryNames{}, Conclude{}, ChangeAuthority{},
-		ConfirmRestore{},
+		ConfirmRestore{}, NoteSync{},
 	}
 }
 

@@ -163,6 +163,7 @@ func (s *State) appendSettled(b []byte) []byte {
 	b = s.recovery.caution.append(b)
 	b = s.arbitration.append(b)
 	b = s.lastFiles.append(b)
+	b = s.sync.append(b)
 	return s.identity.second.append(s.recovery.predecessor.append(b))
 }
 

@@ -116,6 +116,8 @@ var commandLevels = []levelRow{
 
 	when(feature.VendorClasses, "a vendor class", func(c Bind) bool { return c.VendorClass != "" }),
 	when(feature.VendorClasses, "a vendor class", func(c Extend) bool { return c.VendorClass != "" }),
+
+	kind[NoteSync](feature.SyncResults, "the result of dhcpctl sync"),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

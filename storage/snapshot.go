@@ -47,6 +47,7 @@ const (
 	diffsSection       = "diffs"       // the old and new values of the audit records
 
 	filesSection = "files" // the last file of each account
+	syncSection  = "sync"  // the result of the last run of dhcpctl sync
 
 	leasesPerSection = 4096
 	sectionNameMax   = 32
@@ -91,6 +92,7 @@ func (s *State) Freeze() Frozen {
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses, calendar: s.calendar,
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 			lastFiles: s.lastFiles,
+			sync:      s.sync,
 		},
 		clock:  s.appendMoving(binary.AppendUvarint(nil, s.index)),
 		leases: s.leases.Freeze(),
@@ -154,6 +156,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if b := f.settled.lastFiles.append(nil); len(b) > 0 {
 		w.section(filesSection, b)
+	}
+	if b := f.settled.sync.append(nil); len(b) > 0 {
+		w.section(syncSection, b)
 	}
 	w.section(endSection, f.digest[:])
 	return w.n, w.err
@@ -343,6 +348,8 @@ func (r *restorer) take(name string, payload []byte) error {
 		parseDiffs(r.state, &p)
 	case name == filesSection && r.settled == len(settled):
 		r.state.lastFiles = parseLastFiles(&p)
+	case name == syncSection && r.settled == len(settled):
+		r.state.sync = parseSync(&p)
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
@@ -350,7 +357,7 @@ func (r *restorer) take(name string, payload []byte) error {
 		ticketSection,
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
 		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, diffsSection,
-		cautionSection, filesSection, endSection,
+		cautionSection, filesSection, syncSection, endSection,
 	}, name) || known(name):
 		return errors.New("out of order")
 	default:

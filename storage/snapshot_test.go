@@ -63,6 +63,7 @@ func everything(t testing.TB) *State {
 	fill(t, reflect.ValueOf(&s.history[0]).Elem())
 	s.arbitration = arbitration{ticket: "5eed", tookOver: TakeOver{Node: "n1", Wall: 7}}
 	s.lastFiles = lastFiles{files: []LastFile{{Author: "ada", Revision: 6, Edited: 7}}, dropped: s.history[:1:1]}
+	s.sync = SyncState{SyncRun{Host: "head", Trouble: "the file is empty", Every: 10, Trial: true}, 67, 60}
 	s.recovery.caution = caution{floor: 67, credentials: access.Credentials{{1}}, labels: true, heard: []string{"netbox"}}
 	bootPools, _ := config.Compile(office(bootp(86400)))
 	s.replaced = []replacedConfig{{grantTermsOf(bootPools, Level), 67}}
@@ -199,6 +200,7 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 		"replaced":            func(s *State) { s.replaced[0].at++ },
 		"arbitration":         func(s *State) { s.arbitration.tookOver.Wall++ },
 		"lastFiles":           func(s *State) { s.lastFiles.files[0].Edited++ },
+		"sync":                func(s *State) { s.sync.Since++ },
 		"recovery.caution":    func(s *State) { s.recovery.caution.labels = false },
 		"buckets":             func(s *State) { s.buckets[200] = "x" },
 		"epoch":               func(s *State) { s.epoch++ },

@@ -108,6 +108,8 @@ type State struct {
 	arbitration arbitration
 	// lastFiles holds the last file of each account (level 11).
 	lastFiles lastFiles
+	// sync holds the result of the last run of dhcpctl sync (level 11).
+	sync SyncState
 
 	// own maps each address of a current member to that member. It is derived from nodes.
 	own map[netip.Addr]NodeID

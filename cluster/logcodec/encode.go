@@ -172,7 +172,7 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 		e.zoneCommand(m, c)
 	case storage.NoteReceivers, storage.PutReceiverKey, storage.DeleteReceiverKey, storage.ResumeReceiver:
 		receiverCommand(m, c)
-	case storage.NoteSource, storage.PauseSource, storage.PutSourceKey:
+	case storage.NoteSource, storage.PauseSource, storage.PutSourceKey, storage.NoteSync:
 		sourceCommand(m, c)
 	case storage.ChangeReservations:
 		m.Kind = &raftlogv1.Command_ChangeReservations{ChangeReservations: changeReservations(c)}

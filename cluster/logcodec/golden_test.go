@@ -506,6 +506,8 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 		one(t+51, storage.ConfirmRestore{Credentials: true}, storage.ConfirmRestore{Labels: true}),
 		one(t+51, storage.SetTicket{Ticket: "5eed", TookOver: storage.TakeOver{Node: n1.ID, Wall: 1_800_000_000}}),
 		one(t+51, storage.NoteFile{Author: "job", Revision: 3}),
+		one(t+51, storage.NoteSync{Forget: true},
+			storage.NoteSync{Run: storage.SyncRun{Host: "head", Trouble: "the file is empty", Every: 10, Trial: true}}),
 	}
 }
 

@@ -34,7 +34,7 @@ func kinds() []storage.Command {
 		storage.AdvanceTime{}, storage.EndRecovery{}, storage.BeginRecovery{}, storage.ForgetOldMembers{}, storage.EndWaits{}, storage.SetBuckets{}, storage.Found{}, storage.PutNode{}, storage.RemoveNode{},
 		storage.DrainNode{}, storage.AddToken{}, storage.UseToken{}, storage.SetLevel{}, storage.Checkpoint{},
 		storage.ReplaceNode{}, storage.Conflict{}, storage.PutAccount{}, storage.DeleteAccount{}, storage.AddAPIToken{},
-		storage.ConfirmRestore{},
+		storage.ConfirmRestore{}, storage.NoteSync{},
 		storage.RevokeAPIToken{}, storage.Audited{Command: storage.Tick{}}, storage.Batch{},
 		storage.LeadZones{}, storage.NoteRecords{}, storage.PutZoneKey{}, storage.DeleteZoneKey{}, storage.RetryNames{},
 		storage.ChangeReservations{}, storage.Conclude{}, storage.ChangeAuthority{},

@@ -3,9 +3,10 @@ package logcodec
 import (
 	raftlogv1 "port67/proto/raftlog/v1"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
-// sourceCommand encodes the commands for reservation sources.
+// sourceCommand encodes the commands for reservation sources and for dhcpctl sync.
 func sourceCommand(m *raftlogv1.Command, c storage.Command) {
 	switch c := c.(type) {
 	case storage.NoteSource:
@@ -23,10 +24,19 @@ func sourceCommand(m *raftlogv1.Command, c storage.Command) {
 			Name: []byte(c.Name), Origin: []byte(c.Key.Origin), Authorization: []byte(c.Key.Authorization),
 			Authority: []byte(c.Key.Authority),
 		}}
+	case storage.NoteSync:
+		m.Kind = &raftlogv1.Command_NoteSync{NoteSync: &raftlogv1.NoteSync{
+			Host:    []byte(c.Run.Host),
+			Trouble: []byte(c.Run.Trouble),
+			Every:   uint32(c.Run.Every),
+			Trial:   c.Run.Trial,
+			Forget:  c.Forget,
+		}}
 	}
 }
 
-// sourceCommand decodes the commands for reservation sources. It returns nil if m is of another kind.
+// sourceCommand decodes the commands for reservation sources and for dhcpctl sync. It returns nil if m is of
+// another kind.
 func (d *decoder) sourceCommand(m *raftlogv1.Command) storage.Command {
 	switch k := m.Kind.(type) {
 	case *raftlogv1.Command_NoteSource:
@@ -45,6 +55,16 @@ func (d *decoder) sourceCommand(m *raftlogv1.Command) storage.Command {
 		return storage.PutSourceKey{Name: string(c.Name), Key: storage.SourceKey{
 			Origin: string(c.Origin), Authorization: string(c.Authorization), Authority: string(c.Authority),
 		}}
+	case *raftlogv1.Command_NoteSync:
+		c := k.NoteSync
+		d.check("NoteSync", c)
+		run := storage.SyncRun{
+			Host:    string(c.Host),
+			Trouble: string(c.Trouble),
+			Every:   lease.Seconds(c.Every),
+			Trial:   c.Trial,
+		}
+		return storage.NoteSync{Run: run, Forget: c.Forget}
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func Idempotent(c storage.Command) bool {
 		storage.PutZoneKey, storage.DeleteZoneKey, storage.RetryNames, storage.NoteReceivers,
 		storage.PutReceiverKey, storage.DeleteReceiverKey, storage.ResumeReceiver, storage.ChangeAuthority,
 		storage.Conclude, storage.NoteSource, storage.PauseSource, storage.PutSourceKey, storage.BeginRecovery,
-		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore, storage.NoteFile:
+		storage.ForgetOldMembers, storage.EndWaits, storage.ConfirmRestore, storage.NoteFile, storage.NoteSync:
 		return true
 	}
 	return false
@@ -53,7 +53,7 @@ func Routine(c storage.Command) bool {
 	switch c.(type) {
 	case storage.Bind, storage.Extend, storage.Tick, storage.Checkpoint, storage.Release, storage.Decline,
 		storage.Conflict, storage.PutNode, storage.SetBuckets, storage.Batch, storage.LeadZones,
-		storage.NoteRecords, storage.NoteReceivers, storage.NoteSource, storage.EndWaits:
+		storage.NoteRecords, storage.NoteReceivers, storage.NoteSource, storage.NoteSync, storage.EndWaits:
 		return true
 	}
 	return false

@@ -211,4 +211,6 @@ const (
 	GUIDs = 11
 	// VendorClasses stores the vendor class of a client in its lease and in its events.
 	VendorClasses = 11
+	// SyncResults stores the result of the last run of dhcpctl sync.
+	SyncResults = 11
 )

@@ -45,6 +45,10 @@ var harmless = []struct{ why, names string }{
 		`NoteFile`,
 	},
 	{
+		"the result of dhcpctl sync only decides about an alarm",
+		`NoteSync`,
+	},
+	{
 		"texts and stamps are only for people",
 		`AdvanceTime.Author ChangeReservations.Author ClearDeclined.Author DeleteLease.Author EndRecovery.Author
 		ReleaseLease.Author TakeLease.Author SetConfig.Comment SetConfig.Source SetConfig.Wall
