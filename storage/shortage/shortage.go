@@ -62,6 +62,8 @@ type Shortage struct {
 	early []netip.Prefix
 	// overlong is the advice about leases that are longer than the default. It may be empty.
 	overlong string
+	// boots is true if the clients of an open pool may get a boot file.
+	boots bool
 	// reserved says what blocks the client's reserved address.
 	reserved blocked.Block
 	now      lease.Instant
@@ -109,8 +111,25 @@ func Of(v storage.View, link *config.Link, c Client) Shortage {
 	if s.Free == 0 && !s.recovers {
 		s.scan(v, s.open)
 		s.overlong = LeaseMaxAdvice(v, s.open)
+		s.boots = !c.Prefixes && slices.ContainsFunc(s.open, func(p *config.CompiledPool) bool {
+			return hasBootFile(v.Config(), p)
+		})
 	}
 	return s
+}
+
+// hasBootFile reports whether all clients of p get a boot file, or those of some class.
+func hasBootFile(c *config.Compiled, p *config.CompiledPool) bool {
+	found := p.Effective.BootFile != ""
+	for i := range c.Config.Classes {
+		found = found || c.Config.Classes[i].BootFile != ""
+	}
+	for _, level := range c.Levels(p.Subnet, p, nil, nil) {
+		for i := range level.Settings.ByClass {
+			found = found || level.Settings.ByClass[i].BootFile != ""
+		}
+	}
+	return found
 }
 
 // count adds the usage of a pool to s.
@@ -352,6 +371,8 @@ func (s *Shortage) Remedy() string {
 		enlarge = "raise the limit of the pool"
 	}
 	add(2*inUse >= s.Size, enlarge+", shorten the lease time, or find out which devices use so many "+s.many())
+	add(s.boots && len(parts) > 0 && 2*s.Bound >= s.Size, "a pool for network boot must hold all machines that start within the "+
+		"lease time and the grace period")
 	add(s.closed > 0, "wait until the recovery ends, or end it early: see docs/operations/backup.md")
 	add(len(parts) == 0, "wait: offered "+s.many()+" that are not accepted are free again within two minutes")
 	return sentence(parts)

@@ -245,3 +245,15 @@ func TestOf_OverlongLeases(t *testing.T) {
 		})
 	}
 }
+
+func TestRemedy_BootRange(t *testing.T) {
+	const advice = "must hold all machines that start within the lease time and the grace period"
+	for _, file := range []string{"", "boot.ipxe"} {
+		a := site(t, func(c *config.Config) { c.BootFile = file })
+		must(t, a, bind(0), bind(1), bind(2), bind(3))
+		s := look(t, a, netip.Addr{})
+		if got := s.Remedy(); strings.Contains(got, advice) != (file != "") {
+			t.Errorf("boot file %q: got %q, want the advice only with a boot file", file, got)
+		}
+	}
+}
