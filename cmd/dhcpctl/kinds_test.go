@@ -347,6 +347,9 @@ func causesInState() map[string]cause {
 			c.configure(admintest.Source + "reservation-sources: [{name: netbox}]")
 			c.must(storage.NoteSource{Name: "netbox", Status: storage.SourceStatus{Records: 9, Losses: 9, Digest: "d"}})
 		},
+		"sync_stale": func(c *troubled) {
+			c.must(storage.NoteSync{Run: storage.SyncRun{Host: "head", Trouble: "dhcpd.conf:1: the file is empty"}})
+		},
 		"receiver_failing": func(c *troubled) {
 			c.configure(admintest.Source + `event-receivers: [{name: ipam, url: "https://ipam.example.org/"}]`)
 			var r receiver.Receiver

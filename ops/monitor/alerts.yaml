@@ -149,6 +149,11 @@ groups:
         for: 1m
         annotations: {summary: "Reservations do not follow their inventory{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
+      - alert: Port67SyncStale
+        expr: subject:port67_problems:max{kind="sync_stale"}
+        for: 1m
+        annotations: {summary: "The runs of dhcpctl sync fail or have stopped", description: *status}
+
       - alert: Port67NamesNotWritten
         expr: max by (job, cluster, kind, severity, zone) (instance:port67_problems:details{kind="zone_failing"})
         annotations: {summary: "Client names are not written to a zone{{ with $labels.zone }}: {{ . }}{{ end }}", description: *status}

@@ -289,6 +289,7 @@ tests:
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="boot_files_missing", severity="warning", muted="false"}', values: 1x70}
       - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="boot_files_missing", severity="warning"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="source_stale", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="sync_stale", severity="warning", muted="false"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="zone_failing", severity="warning", muted="false"}', values: 1x70}
       - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="zone_failing", severity="warning", zone="example.org"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="receiver_failing", severity="notice", muted="false"}', values: 1x70}
@@ -342,6 +343,7 @@ tests:
           - {labels: '{alertname="Port67InterfaceUnserved", job="port67", cluster="a", kind="interface_unserved", severity="warning", instance="n1", site="east", interface="eth2"}', value: 1}
           - {labels: '{alertname="Port67BootFilesMissing", job="port67", cluster="a", kind="boot_files_missing", severity="warning", instance="n1", site="east"}', value: 1}
           - {labels: '{alertname="Port67SourceStale", job="port67", cluster="a", kind="source_stale", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67SyncStale", job="port67", cluster="a", kind="sync_stale", severity="warning"}', value: 1}
           - {labels: '{alertname="Port67NamesNotWritten", job="port67", cluster="a", kind="zone_failing", severity="warning", zone="example.org"}', value: 1}
           - {labels: '{alertname="Port67EventsNotSent", job="port67", cluster="a", kind="receiver_failing", severity="notice", receiver="siem"}', value: 1}
           - {labels: '{alertname="Port67CertificateEnds", job="port67", cluster="a", kind="certificate_expires", severity="notice", instance="n1", site="east"}', value: 1}

@@ -46,6 +46,8 @@ func needsRecord(method string) bool {
 		// Jobs call these methods whether or not there is something to change. They change only the log, where
 		// each command carries its record.
 		return false
+	case adminv1.SourceService_ReportSync_FullMethodName:
+		return false // A timer calls this method every few seconds, and it changes only an alarm.
 	}
 	return true
 }

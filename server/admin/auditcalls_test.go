@@ -126,7 +126,7 @@ func changingCalls(recipient string) [][2]string {
 		{"TransferLeadership", `node: "n2"`}, {"ForgetRelay", `address: "10.68.0.1"`}, {"TakeOver", ""},
 		{"RemoveNode", `node: "n3"`}, {"MuteAlarm", `alarm: "no_margin" duration {seconds: 600} reason: "a pair"`},
 		{"UnmuteAlarm", `alarm: "no_margin"`}, {"EndRecovery", ""}, {"ForgetOldNodes", ""},
-		{"ConfirmRestore", "credentials: true labels: true"},
+		{"ConfirmRestore", "credentials: true labels: true"}, {"ForgetSync", ""},
 	}
 }
 
@@ -141,6 +141,12 @@ func TestAudit_AllCalls(t *testing.T) {
 		r.Upgrade(m.Node.Name)
 	}
 	called := map[string]bool{"SyncSource": true} // It needs an inventory, and has its own test.
+	called["ReportSync"] = true
+	defer func() {
+		if got, err := r.call(admintest.Deadline(t), "ReportSync", `host: "head"`); err != nil || len(got) > 0 {
+			t.Errorf("ReportSync: got %v, %v, want no record", got, err)
+		}
+	}()
 	for _, c := range changingCalls(key.Recipient().String()) {
 		name, request := c[0], c[1]
 		switch called[name] = true; name {

@@ -41,7 +41,7 @@ func newImpairments(count func() map[string]int) prometheus.Collector {
 		"log (this node has restarted, and cannot apply its log without a quorum), " +
 		"predecessor (a node of the cluster from which this one was restored is running), calls (nodes cannot " +
 		"call a running node), disk (the syncs of a node are slow), source (reservations do not follow their " +
-		"inventory), boot (this node lacks boot files that the configuration names)."
+		"inventory or provisioning system), boot (this node lacks boot files that the configuration names)."
 	return newCounts(newGauge("impairments", help, "kind"), count)
 }
 

@@ -51,7 +51,7 @@ func TestProvisioning(t *testing.T) {
 	o.writes("/etc/dhcp/dhcpd.conf", generatedForISC)
 	o.writes("/etc/dnsmasq.conf", generatedForDnsmasq)
 	o.types(`mkdir -p /srv/tftp /etc/dnsmasq.hosts; printf '#!ipxe\nshell\n' >/srv/tftp/boot.ipxe
-: >/var/lib/dhcp/dhcpd.leases; systemd-run -u old-dhcpd dhcpd -f -p 6767 eth0
+: >/var/lib/dhcp/dhcpd.leases; systemd-run -u old-dhcpd dhcpd -f eth0
 systemd-run -u old-dnsmasq dnsmasq -d --no-dhcp-interface=eth0`)
 
 	first.types(first.blockOf(provisioningPage, "user add"))
@@ -61,6 +61,7 @@ systemd-run -u old-dnsmasq dnsmasq -d --no-dhcp-interface=eth0`)
 	site, _, _ = strings.Cut(site, "   ```")
 	o.writes("/etc/port67/site.yaml", site)
 	o.types(o.blockOf(provisioningPage, "context add"))
+	o.types(o.blockOf(provisioningPage, "nft add"))
 	o.types(o.blockOf(provisioningPage, "enable --now"))
 
 	t.Log("A server gets another card, and has its address when the command returns.")

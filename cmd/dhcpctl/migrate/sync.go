@@ -43,7 +43,7 @@ address or many hosts; an edit that the site file lacks.
 If a new host is left out for a reason that you can correct, the command applies the
 rest, and exits with 1 until you correct the host or add --accept.
 docs/operations/provisioning.md has the steps for each system.`,
-		syncISC(inv), syncKea(inv), syncDnsmasq(inv))
+		syncISC(inv), syncKea(inv), syncDnsmasq(inv), syncForget(inv))
 }
 
 func syncISC(inv *invocation.Invocation) *cobra.Command {
@@ -87,6 +87,7 @@ type syncJob struct {
 	run         syncguard.Run
 	folder      string
 	maxRemovals uint32
+	every       time.Duration
 }
 
 // syncCommand sets up c as the command for the files of one server.
@@ -106,7 +107,7 @@ the result. The help of the parent command lists the cases that need --accept.`
 		j.config = args[0]
 		j.beside = args[1:]
 		j.run.Files = output.Join(slices.Concat(args, j.hosts))
-		return runSync(inv, c, j)
+		return runAndSend(inv, c, j)
 	}
 	f := c.Flags()
 	f.StringVar(&j.run.Site, "site", "", "file with your own settings, in the format of dhcp.yaml")
@@ -115,18 +116,12 @@ the result. The help of the parent command lists the cases that need --accept.`
 		"apply the files despite all refusals, and remember the hosts and statements that are not imported")
 	f.Uint32Var(&j.maxRemovals, "max-removals", 0,
 		"number of hosts that one run may remove or move (default: a tenth of the hosts, and at least 10)")
+	addEveryFlag(c, j)
 	return inv.Changes(c)
 }
 
-// runSync reads the files only when it has the lock, so that the last run applies the newest files.
+// runSync makes one run. The caller holds the lock, so that the last run applies the newest files.
 func runSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (err error) {
-	if !inv.DryRun {
-		unlock, err := syncguard.Lock(c.Context(), j.folder)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = unlock() }() // The end of the process releases the lock too.
-	}
 	j.run.Before, err = syncguard.Load(j.folder)
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func auditVerbs(method string) (verb, done string) {
 		return "resume", "resumed"
 	case "TakeOver":
 		return "take over", "took over"
-	case "ForgetRelay", "ForgetOldNodes":
+	case "ForgetRelay", "ForgetOldNodes", "ForgetSync":
 		return "forget", "forgotten"
 	case "MuteAlarm":
 		return "mute", "muted"

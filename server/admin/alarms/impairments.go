@@ -115,7 +115,7 @@ func Impairments(b api.Backend, e Exchanges) []Impairment {
 			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, contested)...)
 		}
 	})
-	return slices.Concat(out, failedDeliveries(b), staleSources(b), waitingAddresses(c, &st))
+	return slices.Concat(out, failedDeliveries(b), staleSources(b), staleSync(b), waitingAddresses(c, &st))
 }
 
 func apartFromLeader(st *membership.Status) bool {

@@ -86,6 +86,7 @@ const (
 	recoveryRunning
 	zoneFailing
 	sourceStale
+	syncStale
 	bootFilesMissing
 	scriptRefused
 	reservationsHomeless
@@ -228,6 +229,8 @@ var alarmKinds = [...]struct {
 		"operations/zones.md", "dhcpctl zone check NAME"},
 	sourceStale: {"source_stale", weakens, "cluster", "Reservations do not follow source NAME",
 		"operations/inventory.md", "dhcpctl source show NAME"},
+	syncStale: {"sync_stale", weakens, "cluster", "The cluster does not follow the files on NAME",
+		"operations/provisioning.md#the-alarm", syncEndRemedy},
 	bootFilesMissing: {"boot_files_missing", weakens, "boot files", "Node NAME lacks boot files",
 		"operations/netboot.md#files-that-a-node-refuses", "copy the files to boot.folder"},
 	scriptRefused: {"script_refused", weakens, "reservations", "Some machines cannot get a boot script",

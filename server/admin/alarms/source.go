@@ -8,18 +8,40 @@ import (
 	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // pauseMax is the time after which the pause of a source has probably been forgotten.
 const pauseMax = 24 * time.Hour
 
-// SourceReport is a reservation source with the reason why its records do not follow the inventory.
-type SourceReport struct {
-	Source          *config.Source
-	State           storage.SourceState
-	Trouble, Remedy string // empty if the records follow
+// lag says why the cluster does not follow an inventory or a provisioning system.
+type lag struct {
+	Trouble, Remedy string // empty if the cluster follows
 
 	age, patience time.Duration // an alarm is raised when age reaches patience
+}
+
+// lateBy returns the lag of a job that is due at an interval, and has been silent for a time.
+func lateBy(silence time.Duration, every lease.Seconds) lag {
+	return lag{age: silence - time.Duration(every)*time.Second, patience: zoneTroubleMin}
+}
+
+func (l lag) isDue() bool { return l.age >= l.patience }
+
+// impairments returns the impairment about the named object, if there is a trouble that has lasted.
+func (l lag) impairments(kind alarmKind, name, subject string) []Impairment {
+	if l.Trouble == "" || !l.isDue() {
+		return nil
+	}
+	a := &Alarm{Subject: subject, Text: l.Trouble, Remedy: l.Remedy, Age: knownAge(l.age)}
+	return []Impairment{impaired(impairedSource, kind.of(name, a))}
+}
+
+// SourceReport is a reservation source with the reason why its records do not follow the inventory.
+type SourceReport struct {
+	Source *config.Source
+	State  storage.SourceState
+	lag
 }
 
 // SourceReports returns a report for each source, in the order of the configuration.
@@ -39,7 +61,7 @@ func SourceReports(b api.Backend) (out []SourceReport) {
 			accept = check + " --apply --accept " + st.Digest
 		}
 		r.age, r.patience = ageOf(b, r.State.Since), zoneTroubleMin
-		switch late := ageOf(b, r.State.Updated) - time.Duration(r.Source.Every)*time.Second; {
+		switch late := lateBy(ageOf(b, r.State.Updated), r.Source.Every).age; {
 		case r.State.Paused:
 			r.Trouble, r.Remedy, r.patience = "the source is paused", "dhcpctl source resume "+name, pauseMax
 		case IsUnfinished(st.Trouble):
@@ -81,11 +103,7 @@ func UnfinishedRemedy(source string) string {
 // staleSources describes the sources whose records have not followed the inventory for some time.
 func staleSources(b api.Backend) (out []Impairment) {
 	for _, r := range SourceReports(b) {
-		if r.Trouble != "" && r.age >= r.patience {
-			out = append(out, impaired(impairedSource, sourceStale.of(r.Source.Name, &Alarm{
-				Subject: "source " + r.Source.Name, Text: r.Trouble, Remedy: r.Remedy, Age: knownAge(r.age),
-			})))
-		}
+		out = append(out, r.impairments(sourceStale, r.Source.Name, "source "+r.Source.Name)...)
 	}
 	return out
 }

@@ -47,7 +47,8 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.ReservationService_ImportReservations_FullMethodName:
 		return Need{Role: access.Editor}, true
 	case adminv1.ConfigService_ApplyConfig_FullMethodName, adminv1.ConfigService_RollbackConfig_FullMethodName,
-		adminv1.LeaseService_ImportLeases_FullMethodName, adminv1.SourceService_PauseSource_FullMethodName:
+		adminv1.LeaseService_ImportLeases_FullMethodName, adminv1.SourceService_PauseSource_FullMethodName,
+		adminv1.SourceService_ReportSync_FullMethodName, adminv1.SourceService_ForgetSync_FullMethodName:
 		return Need{Role: access.Editor, Anywhere: true}, true
 
 	case adminv1.AccessService_ListAccounts_FullMethodName,

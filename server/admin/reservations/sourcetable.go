@@ -358,6 +358,11 @@ func (s *Service) note(ctx context.Context, at *sourceView, c storage.NoteSource
 	if c.Name == "" {
 		return nil
 	}
+	return s.commitNote(ctx, c)
+}
+
+// commitNote commits a command without an audit record.
+func (s *Service) commitNote(ctx context.Context, c storage.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
 	_, err := s.Cluster.Cluster.Propose(ctx, c)

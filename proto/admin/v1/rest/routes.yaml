@@ -124,6 +124,8 @@ http:
     - {selector: port67.admin.v1.SourceService.SyncSource, post: "/v1/sources/{name}:sync"}
     - {selector: port67.admin.v1.SourceService.PauseSource, post: "/v1/sources/{name}:pause", body: "*"}
     - {selector: port67.admin.v1.SourceService.PutSourceKey, put: "/v1/sources/{name}/key", body: "*"}
+    - {selector: port67.admin.v1.SourceService.ReportSync, post: "/v1/sync:report", body: "*"}
+    - {selector: port67.admin.v1.SourceService.ForgetSync, post: "/v1/sync:forget", body: "*"}
 
     - {selector: port67.admin.v1.SearchService.Suggest, get: /v1/suggestions}
 

@@ -1,0 +1,129 @@
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
+	"port67/ops/importer/syncguard"
+	adminv1 "port67/proto/admin/v1"
+)
+
+// This file sends the result of each run to the cluster (design/configuration.md#results-of-sync).
+
+const (
+	// sendWait is the timeout for sending a result. It is short, because a provisioning system may be waiting.
+	sendWait = 5 * time.Second
+	// reasonMax is the maximum length of a reason in bytes.
+	reasonMax = 900
+	everyMax  = 365 * 24 * time.Hour
+)
+
+// addEveryFlag adds the flag that states the interval of the runs.
+func addEveryFlag(c *cobra.Command, j *syncJob) {
+	c.Flags().DurationVar(&j.every, "every", 0,
+		"interval at which a job repeats this command; the cluster raises an alarm if the runs stop")
+}
+
+// runAndSend makes one run, and sends its result. It sends while it has the lock, so that the cluster keeps
+// the result of the last run.
+func runAndSend(inv *invocation.Invocation, c *cobra.Command, j *syncJob) error {
+	if c.Flags().Changed("every") && (j.every < time.Second || j.every > everyMax) {
+		return cli.Usagef(c, "--every %v is out of range: use an interval from 1s to 8760h", j.every)
+	}
+	if inv.DryRun {
+		return runSync(inv, c, j)
+	}
+	unlock, err := syncguard.Lock(c.Context(), j.folder)
+	if err == nil {
+		defer func() { _ = unlock() }() // The end of the process releases the lock too.
+		err = runSync(inv, c, j)
+	}
+	code, message := explainRun(inv, err)
+	if code == invocation.ExitDone || code == invocation.ExitRefused {
+		sendResult(inv, c, j.resultOf(err, message), err)
+	}
+	if err != nil {
+		return invocation.Exit(code)
+	}
+	return nil
+}
+
+// explainRun prints the error of a run. It returns the exit code, and the printed message.
+func explainRun(inv *invocation.Invocation, err error) (code int, message string) {
+	var printed strings.Builder
+	terminal := inv.Err
+	inv.Err = io.MultiWriter(&printed, terminal)
+	code = inv.Explain(err)
+	inv.Err = terminal
+	return code, printed.String()
+}
+
+// resultOf returns the report about a run that has ended with err, for which it has printed a message.
+func (j *syncJob) resultOf(err error, message string) *adminv1.ReportSyncRequest {
+	host, _ := os.Hostname()
+	req := &adminv1.ReportSyncRequest{Host: cmp.Or(host, "the provisioning host")}
+	if j.every > 0 {
+		req.Every = durationpb.New(j.every)
+	}
+	if err != nil {
+		req.Trouble = publicReason(cmp.Or(message, err.Error(), "the files were refused"))
+		req.Trial = j.run.Before == nil || j.run.Before.Revision == 0
+	}
+	return req
+}
+
+// excerpts matches what may be a secret in a message: quoted text of a file, and URLs.
+var excerpts = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?|\w+://\S+`)
+
+// publicReason returns a message without its excerpts, because every viewer and event receiver sees alarms.
+func publicReason(message string) string {
+	message = strings.ReplaceAll(message, "dhcpctl: ", "")
+	message = excerpts.ReplaceAllString(strings.ToValidUTF8(message, "?"), "…")
+	return humanize.Abbreviate(message, reasonMax)
+}
+
+// sendResult sends the report about a run that has ended with runErr. A failure causes at most a warning.
+func sendResult(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ReportSyncRequest, runErr error) {
+	_, err := invocation.CallWithin(inv, c, sendWait, adminv1.NewSourceServiceClient,
+		adminv1.SourceServiceClient.ReportSync, req)
+	switch status.Code(err) {
+	case codes.OK, codes.Unimplemented, codes.FailedPrecondition: // The last two precede the end of an upgrade.
+	case status.Code(runErr): // The run has printed the cause.
+	default:
+		fmt.Fprintf(inv.Err, "warning: the cluster has not received the result of this run: %s\n",
+			status.Convert(err).Message())
+	}
+}
+
+func syncForget(inv *invocation.Invocation) *cobra.Command {
+	return inv.Changes(&cobra.Command{
+		Use:   "forget",
+		Short: "End the alarm about a sync that you no longer use",
+		Long: `Make the cluster forget the result and the interval of the last run, which ends the alarm
+sync_stale. The configuration stays. Stop the timer or job first, because its next run
+reports again.`,
+		Example: "  dhcpctl sync forget",
+		Args:    cli.Exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			resp, err := invocation.Call(inv, c, adminv1.NewSourceServiceClient,
+				adminv1.SourceServiceClient.ForgetSync, &adminv1.ForgetSyncRequest{ValidateOnly: inv.DryRun})
+			if err != nil {
+				return err
+			}
+			return inv.Report(resp, "the cluster expects no more runs of dhcpctl sync")
+		},
+	})
+}

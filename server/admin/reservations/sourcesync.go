@@ -1,0 +1,82 @@
+package reservations
+
+import (
+	"context"
+	"time"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/storage"
+	"port67/storage/lease"
+)
+
+// This file stores the results of dhcpctl sync (design/configuration.md#results-of-sync).
+
+const (
+	syncSubject = "the result of dhcpctl sync"
+	// The maximum lengths of the stored texts, in bytes.
+	syncHostMax    = 253
+	syncTroubleMax = 1000
+	syncEveryMax   = 365 * 24 * time.Hour
+)
+
+// ReportSync commits the result of a run if it is news, or if the last note is old. It writes no audit record.
+func (s *Sources) ReportSync(ctx context.Context, req *adminv1.ReportSyncRequest,
+) (*adminv1.ReportSyncResponse, error) {
+	run, err := syncRunOf(req)
+	if err != nil {
+		return nil, err
+	}
+	state, err := s.syncState(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if req.GetValidateOnly() || !alarms.SyncNeedsNote(s.Records.Backend, state, run) {
+		return &adminv1.ReportSyncResponse{}, nil
+	}
+	return &adminv1.ReportSyncResponse{}, s.Records.commitNote(ctx, storage.NoteSync{Run: run})
+}
+
+// syncRunOf validates a report, and returns it in the form that the cluster stores.
+func syncRunOf(req *adminv1.ReportSyncRequest) (storage.SyncRun, error) {
+	every := req.GetEvery().AsDuration()
+	run := storage.SyncRun{
+		Host:    oneLine(req.GetHost(), syncHostMax),
+		Trouble: oneLine(req.GetTrouble(), syncTroubleMax),
+		Every:   lease.Seconds(every / time.Second),
+		Trial:   req.GetTrial(),
+	}
+	switch {
+	case run.Host == "":
+		return run, api.ErrField("host", "name the machine on which the command ran")
+	case run.Trouble == "" && (run.Trial || req.GetTrouble() != ""):
+		return run, api.ErrField("trouble", "say why the run has failed")
+	case req.GetEvery() != nil && (every < time.Second || every > syncEveryMax):
+		return run, api.ErrField("every", "%v is out of range: use an interval from 1s to 8760h", every)
+	}
+	return run, nil
+}
+
+// ForgetSync deletes the stored result.
+func (s *Sources) ForgetSync(ctx context.Context, req *adminv1.ForgetSyncRequest,
+) (*adminv1.ForgetSyncResponse, error) {
+	_, err := s.syncState(ctx)
+	if err == nil && !req.GetValidateOnly() {
+		_, err = s.Records.Propose(ctx, syncSubject, storage.NoteSync{Forget: true})
+	}
+	return &adminv1.ForgetSyncResponse{}, err
+}
+
+// syncState returns the stored result, even if another node has just committed it. It fails if the feature
+// level is too low for such results.
+func (s *Sources) syncState(ctx context.Context) (state storage.SyncState, err error) {
+	if err := s.Records.Barrier(ctx); err != nil {
+		return state, err
+	}
+	if r, beyond := storage.Beyond(storage.NoteSync{}, s.Records.Cluster.Level()); beyond {
+		return state, api.ErrRefusal("sync", r)
+	}
+	s.Records.Cluster.Read(func(v storage.View) { state = v.Sync() })
+	return state, nil
+}
