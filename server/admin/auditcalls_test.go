@@ -141,12 +141,7 @@ func TestAudit_AllCalls(t *testing.T) {
 		r.Upgrade(m.Node.Name)
 	}
 	called := map[string]bool{"SyncSource": true} // It needs an inventory, and has its own test.
-	called["ReportSync"] = true
-	defer func() {
-		if got, err := r.call(admintest.Deadline(t), "ReportSync", `host: "head"`); err != nil || len(got) > 0 {
-			t.Errorf("ReportSync: got %v, %v, want no record", got, err)
-		}
-	}()
+	called["ReportSync"] = true // It leaves no record, and precedes ForgetSync.
 	for _, c := range changingCalls(key.Recipient().String()) {
 		name, request := c[0], c[1]
 		switch called[name] = true; name {
@@ -157,6 +152,10 @@ func TestAudit_AllCalls(t *testing.T) {
 			r.Apply(storage.LeadZones{Node: admintest.Self}, storage.NoteRecords{Term: 1, Records: []zone.Record{
 				{Addr: netip.MustParseAddr("10.67.0.100"), Name: "printer.example.org", Written: 1, Refused: zone.Static},
 			}})
+		case "ForgetSync":
+			if got, err := r.call(admintest.Deadline(t), "ReportSync", `host: "head"`); err != nil || len(got) > 0 {
+				t.Errorf("ReportSync: got %v, %v, want no record", got, err)
+			}
 		case "EndRecovery":
 			r.Restore()
 		case "MuteAlarm":

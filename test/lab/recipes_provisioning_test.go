@@ -51,8 +51,8 @@ func TestProvisioning(t *testing.T) {
 	o.writes("/etc/dhcp/dhcpd.conf", generatedForISC)
 	o.writes("/etc/dnsmasq.conf", generatedForDnsmasq)
 	o.types(`mkdir -p /srv/tftp /etc/dnsmasq.hosts; printf '#!ipxe\nshell\n' >/srv/tftp/boot.ipxe
-: >/var/lib/dhcp/dhcpd.leases; systemd-run -u old-dhcpd dhcpd -f eth0
-systemd-run -u old-dnsmasq dnsmasq -d --no-dhcp-interface=eth0`)
+: >/var/lib/dhcp/dhcpd.leases; systemd-run -u old-dhcpd dhcpd -f -p 6767 eth0
+systemd-run -u old-dnsmasq dnsmasq -d`)
 
 	first.types(first.blockOf(provisioningPage, "user add"))
 	o.writes("/etc/port67/sync.token", readFile(t, filepath.Join(r.Node(1).Dir, "sync.token")))

@@ -49,7 +49,7 @@ func staleSync(b api.Backend) []Impairment {
 			Trouble: "the last run has failed: " + state.Trouble,
 			Remedy: fmt.Sprintf("correct the cause on %s, where the command with --dry-run shows all reasons; the "+
 				"next good run ends the alarm; %s", state.Host, syncEndRemedy),
-			age: ageOf(b, state.Since),
+			age: max(0, ageOf(b, state.Since)),
 		}
 	}
 	return l.impairments(syncStale, state.Host, "sync")

@@ -98,6 +98,8 @@ func addKeys(d *access.Diff, v storage.View, c storage.Command) {
 			only(c.Key != none, sourceKeyValues(&c.Key)))
 	case storage.PauseSource:
 		Switch(d, "source "+c.Name, "paused", v.Source(c.Name).Paused, c.Paused)
+	case storage.NoteSync:
+		Switch(d, "sync", "known", v.Sync() != storage.SyncState{}, !c.Forget)
 	case storage.SetLevel:
 		level := func(n uint32) []value { return []value{{name: "feature level", text: strconv.Itoa(int(n))}} }
 		add(d, "cluster", level(v.Level()), level(c.Level))
