@@ -22,7 +22,7 @@ type SyncState struct {
 	Updated, Since lease.Instant
 }
 
-// NoteSync stores the result of a run of dhcpctl sync. If Forget is set, it deletes the stored result instead.
+// NoteSync stores the result of a run of dhcpctl sync. If Forget is set, it deletes the stored result.
 type NoteSync struct {
 	Run    SyncRun
 	Forget bool

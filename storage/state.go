@@ -36,6 +36,7 @@
 //	dryrun.go               the refusal that an operator's command would get
 //	apply_reservation.go    reservations that are stored outside the configuration
 //	apply_source.go         inventories that own reservations
+//	apply_sync.go           the result of the last run of dhcpctl sync
 //	apply_receiver.go       event receivers and their progress
 //	apply_cluster.go        nodes, buckets, tokens, levels
 //	drain.go                drained nodes, and the causes

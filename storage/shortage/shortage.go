@@ -371,8 +371,8 @@ func (s *Shortage) Remedy() string {
 		enlarge = "raise the limit of the pool"
 	}
 	add(2*inUse >= s.Size, enlarge+", shorten the lease time, or find out which devices use so many "+s.many())
-	add(s.boots && len(parts) > 0 && 2*s.Bound >= s.Size, "a pool for network boot must hold all machines that start within the "+
-		"lease time and the grace period")
+	add(s.boots && len(parts) > 0 && 2*s.Bound >= s.Size, "a pool for network boot must hold all "+
+		"machines that start within the lease time and the grace period")
 	add(s.closed > 0, "wait until the recovery ends, or end it early: see docs/operations/backup.md")
 	add(len(parts) == 0, "wait: offered "+s.many()+" that are not accepted are free again within two minutes")
 	return sentence(parts)

@@ -85,6 +85,7 @@ systemd-run -u old-dnsmasq dnsmasq -d`)
 	o.sees("journalctl -u port67-sync", `dhcpd\.conf:5:`)
 	o.types("cp whole /etc/dhcp/dhcpd.conf; systemctl restart port67-sync")
 	o.followsDnsmasq(r.at(2), r.at(3))
+	o.types(o.blockOf(provisioningPage, "sync forget"))
 }
 
 // followsDnsmasq switches to a folder of hosts. Runs overlap, and some are killed.

@@ -16,8 +16,8 @@ const (
 	// syncTrialMax is the duration of the alarm about a command that has never succeeded, and is not repeated.
 	syncTrialMax = 24 * time.Hour
 
-	syncEndRemedy = "if you no longer use sync, end its jobs there (systemctl disable --now port67-sync.timer), " +
-		"and run dhcpctl sync forget"
+	syncEndRemedy = "if you no longer use sync, end its jobs there " +
+		"(systemctl disable --now port67-sync.timer), and run dhcpctl sync forget"
 )
 
 // SyncNeedsNote reports whether the result of a run must be committed. Another host alone is no news, because

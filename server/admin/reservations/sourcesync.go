@@ -21,7 +21,7 @@ const (
 	syncEveryMax   = 365 * 24 * time.Hour
 )
 
-// ReportSync commits the result of a run if it is news, or if the last note is old. It writes no audit record.
+// ReportSync commits the result of a run if it is news, or if the last note is old.
 func (s *Sources) ReportSync(ctx context.Context, req *adminv1.ReportSyncRequest,
 ) (*adminv1.ReportSyncResponse, error) {
 	run, err := syncRunOf(req)
