@@ -1717,7 +1717,8 @@ type Impairment struct {
 	// node of the cluster that was restored runs again), calls (nodes cannot call a node), disk (a node's disk
 	// is slow), distance (a node is farther away than peer.round-trip says), relay (clients depend on one node),
 	// room (the quorum depends on one room), level (a key of the node file needs a higher feature level), source
-	// (reservations do not follow their inventory) or boot (the answering node lacks boot files).
+	// (reservations do not follow their inventory or provisioning system) or boot (the answering node lacks boot
+	// files).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// subject names the affected object, text describes the problem, and remedy says what to do.
 	Subject string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`

@@ -9,6 +9,7 @@ package adminv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -589,11 +590,209 @@ func (*PutSourceKeyResponse) Descriptor() ([]byte, []int) {
 	return file_admin_v1_source_proto_rawDescGZIP(), []int{8}
 }
 
+type ReportSyncRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// host names the machine on which the command ran.
+	Host string `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
+	// trouble says why the run has failed, and is empty after a success. Every viewer can read it in the alarm.
+	// The cluster stores it as one line, and shortens a long text.
+	Trouble string `protobuf:"bytes,2,opt,name=trouble,proto3" json:"trouble,omitempty"`
+	// every is the interval of the runs, from one second to a year. If it is not set, the stored interval stays.
+	Every *durationpb.Duration `protobuf:"bytes,3,opt,name=every,proto3" json:"every,omitempty"`
+	// trial means that neither this run nor an earlier run has succeeded. The alarm then ends after a day,
+	// unless the cluster knows an interval or a success.
+	Trial         bool `protobuf:"varint,4,opt,name=trial,proto3" json:"trial,omitempty"`
+	ValidateOnly  bool `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportSyncRequest) Reset() {
+	*x = ReportSyncRequest{}
+	mi := &file_admin_v1_source_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportSyncRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportSyncRequest) ProtoMessage() {}
+
+func (x *ReportSyncRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_source_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportSyncRequest.ProtoReflect.Descriptor instead.
+func (*ReportSyncRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_source_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ReportSyncRequest) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *ReportSyncRequest) GetTrouble() string {
+	if x != nil {
+		return x.Trouble
+	}
+	return ""
+}
+
+func (x *ReportSyncRequest) GetEvery() *durationpb.Duration {
+	if x != nil {
+		return x.Every
+	}
+	return nil
+}
+
+func (x *ReportSyncRequest) GetTrial() bool {
+	if x != nil {
+		return x.Trial
+	}
+	return false
+}
+
+func (x *ReportSyncRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type ReportSyncResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportSyncResponse) Reset() {
+	*x = ReportSyncResponse{}
+	mi := &file_admin_v1_source_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportSyncResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportSyncResponse) ProtoMessage() {}
+
+func (x *ReportSyncResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_source_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportSyncResponse.ProtoReflect.Descriptor instead.
+func (*ReportSyncResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_source_proto_rawDescGZIP(), []int{10}
+}
+
+type ForgetSyncRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ValidateOnly  bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetSyncRequest) Reset() {
+	*x = ForgetSyncRequest{}
+	mi := &file_admin_v1_source_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetSyncRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetSyncRequest) ProtoMessage() {}
+
+func (x *ForgetSyncRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_source_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetSyncRequest.ProtoReflect.Descriptor instead.
+func (*ForgetSyncRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_source_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ForgetSyncRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type ForgetSyncResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetSyncResponse) Reset() {
+	*x = ForgetSyncResponse{}
+	mi := &file_admin_v1_source_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetSyncResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetSyncResponse) ProtoMessage() {}
+
+func (x *ForgetSyncResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_source_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetSyncResponse.ProtoReflect.Descriptor instead.
+func (*ForgetSyncResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_source_proto_rawDescGZIP(), []int{12}
+}
+
 var File_admin_v1_source_proto protoreflect.FileDescriptor
 
 const file_admin_v1_source_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/source.proto\x12\x0fport67.admin.v1\x1a\x1aadmin/v1/reservation.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\x03\n" +
+	"\x15admin/v1/source.proto\x12\x0fport67.admin.v1\x1a\x1aadmin/v1/reservation.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\x03\n" +
 	"\x06Source\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x16\n" +
@@ -634,13 +833,27 @@ const file_admin_v1_source_proto_rawDesc = "" +
 	"\tauthority\x18\x03 \x01(\fR\tauthority\x12\x16\n" +
 	"\x06delete\x18\x04 \x01(\bR\x06delete\x12#\n" +
 	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\"\x16\n" +
-	"\x14PutSourceKeyResponse2\xf7\x02\n" +
+	"\x14PutSourceKeyResponse\"\xad\x01\n" +
+	"\x11ReportSyncRequest\x12\x12\n" +
+	"\x04host\x18\x01 \x01(\tR\x04host\x12\x18\n" +
+	"\atrouble\x18\x02 \x01(\tR\atrouble\x12/\n" +
+	"\x05every\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05every\x12\x14\n" +
+	"\x05trial\x18\x04 \x01(\bR\x05trial\x12#\n" +
+	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\"\x14\n" +
+	"\x12ReportSyncResponse\"8\n" +
+	"\x11ForgetSyncRequest\x12#\n" +
+	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\"\x14\n" +
+	"\x12ForgetSyncResponse2\xa5\x04\n" +
 	"\rSourceService\x12X\n" +
 	"\vListSources\x12#.port67.admin.v1.ListSourcesRequest\x1a$.port67.admin.v1.ListSourcesResponse\x12U\n" +
 	"\n" +
 	"SyncSource\x12\".port67.admin.v1.SyncSourceRequest\x1a#.port67.admin.v1.SyncSourceResponse\x12X\n" +
 	"\vPauseSource\x12#.port67.admin.v1.PauseSourceRequest\x1a$.port67.admin.v1.PauseSourceResponse\x12[\n" +
-	"\fPutSourceKey\x12$.port67.admin.v1.PutSourceKeyRequest\x1a%.port67.admin.v1.PutSourceKeyResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
+	"\fPutSourceKey\x12$.port67.admin.v1.PutSourceKeyRequest\x1a%.port67.admin.v1.PutSourceKeyResponse\x12U\n" +
+	"\n" +
+	"ReportSync\x12\".port67.admin.v1.ReportSyncRequest\x1a#.port67.admin.v1.ReportSyncResponse\x12U\n" +
+	"\n" +
+	"ForgetSync\x12\".port67.admin.v1.ForgetSyncRequest\x1a#.port67.admin.v1.ForgetSyncResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
 
 var (
 	file_admin_v1_source_proto_rawDescOnce sync.Once
@@ -654,7 +867,7 @@ func file_admin_v1_source_proto_rawDescGZIP() []byte {
 	return file_admin_v1_source_proto_rawDescData
 }
 
-var file_admin_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admin_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_admin_v1_source_proto_goTypes = []any{
 	(*Source)(nil),                     // 0: port67.admin.v1.Source
 	(*ListSourcesRequest)(nil),         // 1: port67.admin.v1.ListSourcesRequest
@@ -665,26 +878,36 @@ var file_admin_v1_source_proto_goTypes = []any{
 	(*PauseSourceResponse)(nil),        // 6: port67.admin.v1.PauseSourceResponse
 	(*PutSourceKeyRequest)(nil),        // 7: port67.admin.v1.PutSourceKeyRequest
 	(*PutSourceKeyResponse)(nil),       // 8: port67.admin.v1.PutSourceKeyResponse
-	(*timestamppb.Timestamp)(nil),      // 9: google.protobuf.Timestamp
-	(*ImportReservationsResponse)(nil), // 10: port67.admin.v1.ImportReservationsResponse
+	(*ReportSyncRequest)(nil),          // 9: port67.admin.v1.ReportSyncRequest
+	(*ReportSyncResponse)(nil),         // 10: port67.admin.v1.ReportSyncResponse
+	(*ForgetSyncRequest)(nil),          // 11: port67.admin.v1.ForgetSyncRequest
+	(*ForgetSyncResponse)(nil),         // 12: port67.admin.v1.ForgetSyncResponse
+	(*timestamppb.Timestamp)(nil),      // 13: google.protobuf.Timestamp
+	(*ImportReservationsResponse)(nil), // 14: port67.admin.v1.ImportReservationsResponse
+	(*durationpb.Duration)(nil),        // 15: google.protobuf.Duration
 }
 var file_admin_v1_source_proto_depIdxs = []int32{
-	9,  // 0: port67.admin.v1.Source.update_time:type_name -> google.protobuf.Timestamp
+	13, // 0: port67.admin.v1.Source.update_time:type_name -> google.protobuf.Timestamp
 	0,  // 1: port67.admin.v1.ListSourcesResponse.sources:type_name -> port67.admin.v1.Source
-	10, // 2: port67.admin.v1.SyncSourceResponse.result:type_name -> port67.admin.v1.ImportReservationsResponse
-	1,  // 3: port67.admin.v1.SourceService.ListSources:input_type -> port67.admin.v1.ListSourcesRequest
-	3,  // 4: port67.admin.v1.SourceService.SyncSource:input_type -> port67.admin.v1.SyncSourceRequest
-	5,  // 5: port67.admin.v1.SourceService.PauseSource:input_type -> port67.admin.v1.PauseSourceRequest
-	7,  // 6: port67.admin.v1.SourceService.PutSourceKey:input_type -> port67.admin.v1.PutSourceKeyRequest
-	2,  // 7: port67.admin.v1.SourceService.ListSources:output_type -> port67.admin.v1.ListSourcesResponse
-	4,  // 8: port67.admin.v1.SourceService.SyncSource:output_type -> port67.admin.v1.SyncSourceResponse
-	6,  // 9: port67.admin.v1.SourceService.PauseSource:output_type -> port67.admin.v1.PauseSourceResponse
-	8,  // 10: port67.admin.v1.SourceService.PutSourceKey:output_type -> port67.admin.v1.PutSourceKeyResponse
-	7,  // [7:11] is the sub-list for method output_type
-	3,  // [3:7] is the sub-list for method input_type
-	3,  // [3:3] is the sub-list for extension type_name
-	3,  // [3:3] is the sub-list for extension extendee
-	0,  // [0:3] is the sub-list for field type_name
+	14, // 2: port67.admin.v1.SyncSourceResponse.result:type_name -> port67.admin.v1.ImportReservationsResponse
+	15, // 3: port67.admin.v1.ReportSyncRequest.every:type_name -> google.protobuf.Duration
+	1,  // 4: port67.admin.v1.SourceService.ListSources:input_type -> port67.admin.v1.ListSourcesRequest
+	3,  // 5: port67.admin.v1.SourceService.SyncSource:input_type -> port67.admin.v1.SyncSourceRequest
+	5,  // 6: port67.admin.v1.SourceService.PauseSource:input_type -> port67.admin.v1.PauseSourceRequest
+	7,  // 7: port67.admin.v1.SourceService.PutSourceKey:input_type -> port67.admin.v1.PutSourceKeyRequest
+	9,  // 8: port67.admin.v1.SourceService.ReportSync:input_type -> port67.admin.v1.ReportSyncRequest
+	11, // 9: port67.admin.v1.SourceService.ForgetSync:input_type -> port67.admin.v1.ForgetSyncRequest
+	2,  // 10: port67.admin.v1.SourceService.ListSources:output_type -> port67.admin.v1.ListSourcesResponse
+	4,  // 11: port67.admin.v1.SourceService.SyncSource:output_type -> port67.admin.v1.SyncSourceResponse
+	6,  // 12: port67.admin.v1.SourceService.PauseSource:output_type -> port67.admin.v1.PauseSourceResponse
+	8,  // 13: port67.admin.v1.SourceService.PutSourceKey:output_type -> port67.admin.v1.PutSourceKeyResponse
+	10, // 14: port67.admin.v1.SourceService.ReportSync:output_type -> port67.admin.v1.ReportSyncResponse
+	12, // 15: port67.admin.v1.SourceService.ForgetSync:output_type -> port67.admin.v1.ForgetSyncResponse
+	10, // [10:16] is the sub-list for method output_type
+	4,  // [4:10] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_source_proto_init() }
@@ -699,7 +922,7 @@ func file_admin_v1_source_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_source_proto_rawDesc), len(file_admin_v1_source_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,6 +23,8 @@ const (
 	SourceService_SyncSource_FullMethodName   = "/port67.admin.v1.SourceService/SyncSource"
 	SourceService_PauseSource_FullMethodName  = "/port67.admin.v1.SourceService/PauseSource"
 	SourceService_PutSourceKey_FullMethodName = "/port67.admin.v1.SourceService/PutSourceKey"
+	SourceService_ReportSync_FullMethodName   = "/port67.admin.v1.SourceService/ReportSync"
+	SourceService_ForgetSync_FullMethodName   = "/port67.admin.v1.SourceService/ForgetSync"
 )
 
 // SourceServiceClient is the client API for SourceService service.
@@ -30,7 +32,8 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // SourceService controls the inventories that own reservations (reservation-sources in the configuration).
-// A job delivers its table with ReservationService.ImportReservations.
+// A job delivers its table with ReservationService.ImportReservations. The service also receives the
+// results of dhcpctl sync, which follows the files of a provisioning system.
 type SourceServiceClient interface {
 	// ListSources returns the sources with the outcome of their last tables.
 	ListSources(ctx context.Context, in *ListSourcesRequest, opts ...grpc.CallOption) (*ListSourcesResponse, error)
@@ -44,6 +47,11 @@ type SourceServiceClient interface {
 	// PutSourceKey sets or deletes the credentials for the URL of a source. They apply only while the URL has
 	// its present scheme, host and port.
 	PutSourceKey(ctx context.Context, in *PutSourceKeyRequest, opts ...grpc.CallOption) (*PutSourceKeyResponse, error)
+	// ReportSync stores the result of a run of dhcpctl sync, for the alarm sync_stale. It needs feature level
+	// 11, and leaves no audit record.
+	ReportSync(ctx context.Context, in *ReportSyncRequest, opts ...grpc.CallOption) (*ReportSyncResponse, error)
+	// ForgetSync deletes the stored result and interval of dhcpctl sync, which ends the alarm sync_stale.
+	ForgetSync(ctx context.Context, in *ForgetSyncRequest, opts ...grpc.CallOption) (*ForgetSyncResponse, error)
 }
 
 type sourceServiceClient struct {
@@ -94,12 +102,33 @@ func (c *sourceServiceClient) PutSourceKey(ctx context.Context, in *PutSourceKey
 	return out, nil
 }
 
+func (c *sourceServiceClient) ReportSync(ctx context.Context, in *ReportSyncRequest, opts ...grpc.CallOption) (*ReportSyncResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportSyncResponse)
+	err := c.cc.Invoke(ctx, SourceService_ReportSync_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *sourceServiceClient) ForgetSync(ctx context.Context, in *ForgetSyncRequest, opts ...grpc.CallOption) (*ForgetSyncResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForgetSyncResponse)
+	err := c.cc.Invoke(ctx, SourceService_ForgetSync_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SourceServiceServer is the server API for SourceService service.
 // All implementations must embed UnimplementedSourceServiceServer
 // for forward compatibility.
 //
 // SourceService controls the inventories that own reservations (reservation-sources in the configuration).
-// A job delivers its table with ReservationService.ImportReservations.
+// A job delivers its table with ReservationService.ImportReservations. The service also receives the
+// results of dhcpctl sync, which follows the files of a provisioning system.
 type SourceServiceServer interface {
 	// ListSources returns the sources with the outcome of their last tables.
 	ListSources(context.Context, *ListSourcesRequest) (*ListSourcesResponse, error)
@@ -113,6 +142,11 @@ type SourceServiceServer interface {
 	// PutSourceKey sets or deletes the credentials for the URL of a source. They apply only while the URL has
 	// its present scheme, host and port.
 	PutSourceKey(context.Context, *PutSourceKeyRequest) (*PutSourceKeyResponse, error)
+	// ReportSync stores the result of a run of dhcpctl sync, for the alarm sync_stale. It needs feature level
+	// 11, and leaves no audit record.
+	ReportSync(context.Context, *ReportSyncRequest) (*ReportSyncResponse, error)
+	// ForgetSync deletes the stored result and interval of dhcpctl sync, which ends the alarm sync_stale.
+	ForgetSync(context.Context, *ForgetSyncRequest) (*ForgetSyncResponse, error)
 	mustEmbedUnimplementedSourceServiceServer()
 }
 
@@ -134,6 +168,12 @@ func (UnimplementedSourceServiceServer) PauseSource(context.Context, *PauseSourc
 }
 func (UnimplementedSourceServiceServer) PutSourceKey(context.Context, *PutSourceKeyRequest) (*PutSourceKeyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutSourceKey not implemented")
+}
+func (UnimplementedSourceServiceServer) ReportSync(context.Context, *ReportSyncRequest) (*ReportSyncResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportSync not implemented")
+}
+func (UnimplementedSourceServiceServer) ForgetSync(context.Context, *ForgetSyncRequest) (*ForgetSyncResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForgetSync not implemented")
 }
 func (UnimplementedSourceServiceServer) mustEmbedUnimplementedSourceServiceServer() {}
 func (UnimplementedSourceServiceServer) testEmbeddedByValue()                       {}
@@ -228,6 +268,42 @@ func _SourceService_PutSourceKey_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _SourceService_ReportSync_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportSyncRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SourceServiceServer).ReportSync(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SourceService_ReportSync_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SourceServiceServer).ReportSync(ctx, req.(*ReportSyncRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _SourceService_ForgetSync_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForgetSyncRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SourceServiceServer).ForgetSync(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SourceService_ForgetSync_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SourceServiceServer).ForgetSync(ctx, req.(*ForgetSyncRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // SourceService_ServiceDesc is the grpc.ServiceDesc for SourceService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -250,6 +326,14 @@ var SourceService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PutSourceKey",
 			Handler:    _SourceService_PutSourceKey_Handler,
+		},
+		{
+			MethodName: "ReportSync",
+			Handler:    _SourceService_ReportSync_Handler,
+		},
+		{
+			MethodName: "ForgetSync",
+			Handler:    _SourceService_ForgetSync_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

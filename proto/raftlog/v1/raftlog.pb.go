@@ -111,6 +111,7 @@ type Command struct {
 	//	*Command_Checkpoint
 	//	*Command_ReplaceNode
 	//	*Command_TakeLease
+	//	*Command_NoteSync
 	//	*Command_Conflict
 	//	*Command_EndRecovery
 	//	*Command_PutAccount
@@ -135,7 +136,6 @@ type Command struct {
 	//	*Command_ForgetOldMembers
 	//	*Command_EndWaits
 	//	*Command_ConfirmRestore
-	//	*Command_SetTicket
 	//	*Command_NoteSource
 	//	*Command_PauseSource
 	//	*Command_PutSourceKey
@@ -380,6 +380,15 @@ func (x *Command) GetTakeLease() *TakeLease {
 	return nil
 }
 
+func (x *Command) GetNoteSync() *NoteSync {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_NoteSync); ok {
+			return x.NoteSync
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetConflict() *Conflict {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_Conflict); ok {
@@ -596,15 +605,6 @@ func (x *Command) GetConfirmRestore() *ConfirmRestore {
 	return nil
 }
 
-func (x *Command) GetSetTicket() *SetTicket {
-	if x != nil {
-		if x, ok := x.Kind.(*Command_SetTicket); ok {
-			return x.SetTicket
-		}
-	}
-	return nil
-}
-
 func (x *Command) GetNoteSource() *NoteSource {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_NoteSource); ok {
@@ -733,6 +733,10 @@ type Command_TakeLease struct {
 	TakeLease *TakeLease `protobuf:"bytes,22,opt,name=take_lease,json=takeLease,proto3,oneof"`
 }
 
+type Command_NoteSync struct {
+	NoteSync *NoteSync `protobuf:"bytes,23,opt,name=note_sync,json=noteSync,proto3,oneof"`
+}
+
 type Command_Conflict struct {
 	Conflict *Conflict `protobuf:"bytes,25,opt,name=conflict,proto3,oneof"`
 }
@@ -829,10 +833,6 @@ type Command_ConfirmRestore struct {
 	ConfirmRestore *ConfirmRestore `protobuf:"bytes,60,opt,name=confirm_restore,json=confirmRestore,proto3,oneof"`
 }
 
-type Command_SetTicket struct {
-	SetTicket *SetTicket `protobuf:"bytes,70,opt,name=set_ticket,json=setTicket,proto3,oneof"`
-}
-
 type Command_NoteSource struct {
 	NoteSource *NoteSource `protobuf:"bytes,180,opt,name=note_source,json=noteSource,proto3,oneof"`
 }
@@ -893,6 +893,8 @@ func (*Command_ReplaceNode) isCommand_Kind() {}
 
 func (*Command_TakeLease) isCommand_Kind() {}
 
+func (*Command_NoteSync) isCommand_Kind() {}
+
 func (*Command_Conflict) isCommand_Kind() {}
 
 func (*Command_EndRecovery) isCommand_Kind() {}
@@ -940,8 +942,6 @@ func (*Command_ForgetOldMembers) isCommand_Kind() {}
 func (*Command_EndWaits) isCommand_Kind() {}
 
 func (*Command_ConfirmRestore) isCommand_Kind() {}
-
-func (*Command_SetTicket) isCommand_Kind() {}
 
 func (*Command_NoteSource) isCommand_Kind() {}
 
@@ -1166,7 +1166,6 @@ type Bind struct {
 	Addr          []byte                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
 	Mode          uint32                 `protobuf:"varint,4,opt,name=mode,proto3" json:"mode,omitempty"`
 	AskedLease    uint32                 `protobuf:"varint,5,opt,name=asked_lease,json=askedLease,proto3" json:"asked_lease,omitempty"`
-	VendorClass   []byte                 `protobuf:"bytes,6,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1236,13 +1235,6 @@ func (x *Bind) GetAskedLease() uint32 {
 	return 0
 }
 
-func (x *Bind) GetVendorClass() []byte {
-	if x != nil {
-		return x.VendorClass
-	}
-	return nil
-}
-
 type Extend struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Addr          []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
@@ -1255,7 +1247,6 @@ type Extend struct {
 	Xid           uint32                 `protobuf:"varint,8,opt,name=xid,proto3" json:"xid,omitempty"`
 	OnlyEvent     bool                   `protobuf:"varint,9,opt,name=only_event,json=onlyEvent,proto3" json:"only_event,omitempty"`
 	Booted        int64                  `protobuf:"varint,10,opt,name=booted,proto3" json:"booted,omitempty"`
-	VendorClass   []byte                 `protobuf:"bytes,11,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1358,13 +1349,6 @@ func (x *Extend) GetBooted() int64 {
 		return x.Booted
 	}
 	return 0
-}
-
-func (x *Extend) GetVendorClass() []byte {
-	if x != nil {
-		return x.VendorClass
-	}
-	return nil
 }
 
 type Release struct {
@@ -1795,67 +1779,6 @@ func (x *NoteFile) GetRevision() uint64 {
 	return 0
 }
 
-// SetTicket requires feature level 11.
-type SetTicket struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Ticket        []byte                 `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
-	TookOver      []byte                 `protobuf:"bytes,2,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"`
-	Wall          int64                  `protobuf:"varint,3,opt,name=wall,proto3" json:"wall,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *SetTicket) Reset() {
-	*x = SetTicket{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SetTicket) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SetTicket) ProtoMessage() {}
-
-func (x *SetTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SetTicket.ProtoReflect.Descriptor instead.
-func (*SetTicket) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
-}
-
-func (x *SetTicket) GetTicket() []byte {
-	if x != nil {
-		return x.Ticket
-	}
-	return nil
-}
-
-func (x *SetTicket) GetTookOver() []byte {
-	if x != nil {
-		return x.TookOver
-	}
-	return nil
-}
-
-func (x *SetTicket) GetWall() int64 {
-	if x != nil {
-		return x.Wall
-	}
-	return 0
-}
-
 type DeleteLease struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Addr   []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
@@ -1872,7 +1795,7 @@ type DeleteLease struct {
 
 func (x *DeleteLease) Reset() {
 	*x = DeleteLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1884,7 +1807,7 @@ func (x *DeleteLease) String() string {
 func (*DeleteLease) ProtoMessage() {}
 
 func (x *DeleteLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1897,7 +1820,7 @@ func (x *DeleteLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLease.ProtoReflect.Descriptor instead.
 func (*DeleteLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeleteLease) GetAddr() []byte {
@@ -1960,7 +1883,7 @@ type ReleaseLease struct {
 
 func (x *ReleaseLease) Reset() {
 	*x = ReleaseLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1972,7 +1895,7 @@ func (x *ReleaseLease) String() string {
 func (*ReleaseLease) ProtoMessage() {}
 
 func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1985,7 +1908,7 @@ func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLease.ProtoReflect.Descriptor instead.
 func (*ReleaseLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReleaseLease) GetAddr() []byte {
@@ -2024,7 +1947,7 @@ type TakeLease struct {
 
 func (x *TakeLease) Reset() {
 	*x = TakeLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +1959,7 @@ func (x *TakeLease) String() string {
 func (*TakeLease) ProtoMessage() {}
 
 func (x *TakeLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +1972,7 @@ func (x *TakeLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeLease.ProtoReflect.Descriptor instead.
 func (*TakeLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TakeLease) GetClient() *Client {
@@ -2111,7 +2034,7 @@ type ClearDeclined struct {
 
 func (x *ClearDeclined) Reset() {
 	*x = ClearDeclined{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2046,7 @@ func (x *ClearDeclined) String() string {
 func (*ClearDeclined) ProtoMessage() {}
 
 func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2059,7 @@ func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearDeclined.ProtoReflect.Descriptor instead.
 func (*ClearDeclined) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClearDeclined) GetAddr() []byte {
@@ -2163,7 +2086,7 @@ type AdvanceTime struct {
 
 func (x *AdvanceTime) Reset() {
 	*x = AdvanceTime{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2098,7 @@ func (x *AdvanceTime) String() string {
 func (*AdvanceTime) ProtoMessage() {}
 
 func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2111,7 @@ func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTime.ProtoReflect.Descriptor instead.
 func (*AdvanceTime) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AdvanceTime) GetBy() uint32 {
@@ -2216,7 +2139,7 @@ type EndRecovery struct {
 
 func (x *EndRecovery) Reset() {
 	*x = EndRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2151,7 @@ func (x *EndRecovery) String() string {
 func (*EndRecovery) ProtoMessage() {}
 
 func (x *EndRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2164,7 @@ func (x *EndRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecovery.ProtoReflect.Descriptor instead.
 func (*EndRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *EndRecovery) GetAuthor() []byte {
@@ -2276,7 +2199,7 @@ type BeginRecovery struct {
 
 func (x *BeginRecovery) Reset() {
 	*x = BeginRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2288,7 +2211,7 @@ func (x *BeginRecovery) String() string {
 func (*BeginRecovery) ProtoMessage() {}
 
 func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2301,7 +2224,7 @@ func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRecovery.ProtoReflect.Descriptor instead.
 func (*BeginRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BeginRecovery) GetTerm() uint64 {
@@ -2333,7 +2256,7 @@ type ForgetOldMembers struct {
 
 func (x *ForgetOldMembers) Reset() {
 	*x = ForgetOldMembers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2345,7 +2268,7 @@ func (x *ForgetOldMembers) String() string {
 func (*ForgetOldMembers) ProtoMessage() {}
 
 func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2358,7 +2281,7 @@ func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetOldMembers.ProtoReflect.Descriptor instead.
 func (*ForgetOldMembers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
 }
 
 type ConfirmRestore struct {
@@ -2371,7 +2294,7 @@ type ConfirmRestore struct {
 
 func (x *ConfirmRestore) Reset() {
 	*x = ConfirmRestore{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2306,7 @@ func (x *ConfirmRestore) String() string {
 func (*ConfirmRestore) ProtoMessage() {}
 
 func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2319,7 @@ func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestore.ProtoReflect.Descriptor instead.
 func (*ConfirmRestore) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ConfirmRestore) GetCredentials() bool {
@@ -2422,7 +2345,7 @@ type EndWaits struct {
 
 func (x *EndWaits) Reset() {
 	*x = EndWaits{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2434,7 +2357,7 @@ func (x *EndWaits) String() string {
 func (*EndWaits) ProtoMessage() {}
 
 func (x *EndWaits) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2447,7 +2370,7 @@ func (x *EndWaits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndWaits.ProtoReflect.Descriptor instead.
 func (*EndWaits) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *EndWaits) GetThrough() uint64 {
@@ -2470,7 +2393,7 @@ type SetBuckets struct {
 
 func (x *SetBuckets) Reset() {
 	*x = SetBuckets{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2405,7 @@ func (x *SetBuckets) String() string {
 func (*SetBuckets) ProtoMessage() {}
 
 func (x *SetBuckets) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2418,7 @@ func (x *SetBuckets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBuckets.ProtoReflect.Descriptor instead.
 func (*SetBuckets) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetBuckets) GetEpoch() uint64 {
@@ -2531,7 +2454,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2466,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2556,7 +2479,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Found) GetClusterId() []byte {
@@ -2596,7 +2519,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2531,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2544,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -2641,7 +2564,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2653,7 +2576,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2666,7 +2589,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemoveNode) GetId() []byte {
@@ -2693,7 +2616,7 @@ type ReplaceNode struct {
 
 func (x *ReplaceNode) Reset() {
 	*x = ReplaceNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +2628,7 @@ func (x *ReplaceNode) String() string {
 func (*ReplaceNode) ProtoMessage() {}
 
 func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +2641,7 @@ func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceNode.ProtoReflect.Descriptor instead.
 func (*ReplaceNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReplaceNode) GetOld() []byte {
@@ -2744,7 +2667,7 @@ type Conclude struct {
 
 func (x *Conclude) Reset() {
 	*x = Conclude{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +2679,7 @@ func (x *Conclude) String() string {
 func (*Conclude) ProtoMessage() {}
 
 func (x *Conclude) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +2692,7 @@ func (x *Conclude) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conclude.ProtoReflect.Descriptor instead.
 func (*Conclude) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Conclude) GetFailed() bool {
@@ -2791,7 +2714,7 @@ type ChangeAuthority struct {
 
 func (x *ChangeAuthority) Reset() {
 	*x = ChangeAuthority{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2803,7 +2726,7 @@ func (x *ChangeAuthority) String() string {
 func (*ChangeAuthority) ProtoMessage() {}
 
 func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2816,7 +2739,7 @@ func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAuthority.ProtoReflect.Descriptor instead.
 func (*ChangeAuthority) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ChangeAuthority) GetStep() uint32 {
@@ -2858,7 +2781,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2870,7 +2793,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2883,7 +2806,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DrainNode) GetId() []byte {
@@ -2918,7 +2841,7 @@ type AddToken struct {
 
 func (x *AddToken) Reset() {
 	*x = AddToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +2853,7 @@ func (x *AddToken) String() string {
 func (*AddToken) ProtoMessage() {}
 
 func (x *AddToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +2866,7 @@ func (x *AddToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddToken.ProtoReflect.Descriptor instead.
 func (*AddToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AddToken) GetHash() []byte {
@@ -2977,7 +2900,7 @@ type UseToken struct {
 
 func (x *UseToken) Reset() {
 	*x = UseToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +2912,7 @@ func (x *UseToken) String() string {
 func (*UseToken) ProtoMessage() {}
 
 func (x *UseToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +2925,7 @@ func (x *UseToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseToken.ProtoReflect.Descriptor instead.
 func (*UseToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UseToken) GetHash() []byte {
@@ -3028,7 +2951,7 @@ type SetLevel struct {
 
 func (x *SetLevel) Reset() {
 	*x = SetLevel{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3040,7 +2963,7 @@ func (x *SetLevel) String() string {
 func (*SetLevel) ProtoMessage() {}
 
 func (x *SetLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3053,7 +2976,7 @@ func (x *SetLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLevel.ProtoReflect.Descriptor instead.
 func (*SetLevel) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SetLevel) GetLevel() uint32 {
@@ -3075,7 +2998,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3087,7 +3010,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3100,7 +3023,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Checkpoint) GetIndex() uint64 {
@@ -3139,7 +3062,7 @@ type PutAccount struct {
 
 func (x *PutAccount) Reset() {
 	*x = PutAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3151,7 +3074,7 @@ func (x *PutAccount) String() string {
 func (*PutAccount) ProtoMessage() {}
 
 func (x *PutAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3164,7 +3087,7 @@ func (x *PutAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAccount.ProtoReflect.Descriptor instead.
 func (*PutAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PutAccount) GetExpected() uint64 {
@@ -3226,7 +3149,7 @@ type Prefix struct {
 
 func (x *Prefix) Reset() {
 	*x = Prefix{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3238,7 +3161,7 @@ func (x *Prefix) String() string {
 func (*Prefix) ProtoMessage() {}
 
 func (x *Prefix) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3251,7 +3174,7 @@ func (x *Prefix) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prefix.ProtoReflect.Descriptor instead.
 func (*Prefix) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Prefix) GetAddr() []byte {
@@ -3277,7 +3200,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3289,7 +3212,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3302,7 +3225,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *DeleteAccount) GetName() []byte {
@@ -3329,7 +3252,7 @@ type AddAPIToken struct {
 
 func (x *AddAPIToken) Reset() {
 	*x = AddAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3341,7 +3264,7 @@ func (x *AddAPIToken) String() string {
 func (*AddAPIToken) ProtoMessage() {}
 
 func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3354,7 +3277,7 @@ func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAPIToken.ProtoReflect.Descriptor instead.
 func (*AddAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AddAPIToken) GetHash() []byte {
@@ -3429,7 +3352,7 @@ type RevokeAPIToken struct {
 
 func (x *RevokeAPIToken) Reset() {
 	*x = RevokeAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3441,7 +3364,7 @@ func (x *RevokeAPIToken) String() string {
 func (*RevokeAPIToken) ProtoMessage() {}
 
 func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3454,7 +3377,7 @@ func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAPIToken.ProtoReflect.Descriptor instead.
 func (*RevokeAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RevokeAPIToken) GetHash() []byte {
@@ -3481,7 +3404,7 @@ type Audited struct {
 
 func (x *Audited) Reset() {
 	*x = Audited{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3493,7 +3416,7 @@ func (x *Audited) String() string {
 func (*Audited) ProtoMessage() {}
 
 func (x *Audited) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3506,7 +3429,7 @@ func (x *Audited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Audited.ProtoReflect.Descriptor instead.
 func (*Audited) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Audited) GetAuthor() []byte {
@@ -3582,7 +3505,7 @@ type LeadZones struct {
 
 func (x *LeadZones) Reset() {
 	*x = LeadZones{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3594,7 +3517,7 @@ func (x *LeadZones) String() string {
 func (*LeadZones) ProtoMessage() {}
 
 func (x *LeadZones) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3607,7 +3530,7 @@ func (x *LeadZones) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadZones.ProtoReflect.Descriptor instead.
 func (*LeadZones) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LeadZones) GetNode() []byte {
@@ -3628,7 +3551,7 @@ type NoteRecords struct {
 
 func (x *NoteRecords) Reset() {
 	*x = NoteRecords{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3640,7 +3563,7 @@ func (x *NoteRecords) String() string {
 func (*NoteRecords) ProtoMessage() {}
 
 func (x *NoteRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3653,7 +3576,7 @@ func (x *NoteRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRecords.ProtoReflect.Descriptor instead.
 func (*NoteRecords) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NoteRecords) GetTerm() uint64 {
@@ -3692,7 +3615,7 @@ type ZoneRecord struct {
 
 func (x *ZoneRecord) Reset() {
 	*x = ZoneRecord{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +3627,7 @@ func (x *ZoneRecord) String() string {
 func (*ZoneRecord) ProtoMessage() {}
 
 func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3717,7 +3640,7 @@ func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneRecord.ProtoReflect.Descriptor instead.
 func (*ZoneRecord) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ZoneRecord) GetAddr() []byte {
@@ -3780,7 +3703,7 @@ type ZoneTrouble struct {
 
 func (x *ZoneTrouble) Reset() {
 	*x = ZoneTrouble{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3792,7 +3715,7 @@ func (x *ZoneTrouble) String() string {
 func (*ZoneTrouble) ProtoMessage() {}
 
 func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3805,7 +3728,7 @@ func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneTrouble.ProtoReflect.Descriptor instead.
 func (*ZoneTrouble) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ZoneTrouble) GetZone() []byte {
@@ -3842,7 +3765,7 @@ type PutZoneKey struct {
 
 func (x *PutZoneKey) Reset() {
 	*x = PutZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3854,7 +3777,7 @@ func (x *PutZoneKey) String() string {
 func (*PutZoneKey) ProtoMessage() {}
 
 func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3867,7 +3790,7 @@ func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutZoneKey.ProtoReflect.Descriptor instead.
 func (*PutZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PutZoneKey) GetName() []byte {
@@ -3914,7 +3837,7 @@ type DeleteZoneKey struct {
 
 func (x *DeleteZoneKey) Reset() {
 	*x = DeleteZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3926,7 +3849,7 @@ func (x *DeleteZoneKey) String() string {
 func (*DeleteZoneKey) ProtoMessage() {}
 
 func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +3862,7 @@ func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteZoneKey.ProtoReflect.Descriptor instead.
 func (*DeleteZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DeleteZoneKey) GetName() []byte {
@@ -3958,7 +3881,7 @@ type RetryNames struct {
 
 func (x *RetryNames) Reset() {
 	*x = RetryNames{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3970,7 +3893,7 @@ func (x *RetryNames) String() string {
 func (*RetryNames) ProtoMessage() {}
 
 func (x *RetryNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3983,7 +3906,7 @@ func (x *RetryNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNames.ProtoReflect.Descriptor instead.
 func (*RetryNames) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RetryNames) GetName() []byte {
@@ -4005,7 +3928,7 @@ type ChangeReservations struct {
 
 func (x *ChangeReservations) Reset() {
 	*x = ChangeReservations{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4017,7 +3940,7 @@ func (x *ChangeReservations) String() string {
 func (*ChangeReservations) ProtoMessage() {}
 
 func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4030,7 +3953,7 @@ func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeReservations.ProtoReflect.Descriptor instead.
 func (*ChangeReservations) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ChangeReservations) GetChanges() []*ReservationChange {
@@ -4059,7 +3982,7 @@ type ReservationChange struct {
 
 func (x *ReservationChange) Reset() {
 	*x = ReservationChange{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +3994,7 @@ func (x *ReservationChange) String() string {
 func (*ReservationChange) ProtoMessage() {}
 
 func (x *ReservationChange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4007,7 @@ func (x *ReservationChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationChange.ProtoReflect.Descriptor instead.
 func (*ReservationChange) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReservationChange) GetRecord() []byte {
@@ -4133,7 +4056,7 @@ type NoteSource struct {
 
 func (x *NoteSource) Reset() {
 	*x = NoteSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4145,7 +4068,7 @@ func (x *NoteSource) String() string {
 func (*NoteSource) ProtoMessage() {}
 
 func (x *NoteSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4158,7 +4081,7 @@ func (x *NoteSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteSource.ProtoReflect.Descriptor instead.
 func (*NoteSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *NoteSource) GetName() []byte {
@@ -4234,7 +4157,7 @@ type PauseSource struct {
 
 func (x *PauseSource) Reset() {
 	*x = PauseSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4246,7 +4169,7 @@ func (x *PauseSource) String() string {
 func (*PauseSource) ProtoMessage() {}
 
 func (x *PauseSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4259,7 +4182,7 @@ func (x *PauseSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSource.ProtoReflect.Descriptor instead.
 func (*PauseSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PauseSource) GetName() []byte {
@@ -4288,7 +4211,7 @@ type PutSourceKey struct {
 
 func (x *PutSourceKey) Reset() {
 	*x = PutSourceKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4300,7 +4223,7 @@ func (x *PutSourceKey) String() string {
 func (*PutSourceKey) ProtoMessage() {}
 
 func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4313,7 +4236,7 @@ func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSourceKey.ProtoReflect.Descriptor instead.
 func (*PutSourceKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PutSourceKey) GetName() []byte {
@@ -4342,6 +4265,83 @@ func (x *PutSourceKey) GetAuthority() []byte {
 		return x.Authority
 	}
 	return nil
+}
+
+// NoteSync requires feature level 11.
+type NoteSync struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Host          []byte                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
+	Trouble       []byte                 `protobuf:"bytes,2,opt,name=trouble,proto3" json:"trouble,omitempty"`
+	Every         uint32                 `protobuf:"varint,3,opt,name=every,proto3" json:"every,omitempty"`
+	Trial         bool                   `protobuf:"varint,4,opt,name=trial,proto3" json:"trial,omitempty"`
+	Forget        bool                   `protobuf:"varint,5,opt,name=forget,proto3" json:"forget,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NoteSync) Reset() {
+	*x = NoteSync{}
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NoteSync) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NoteSync) ProtoMessage() {}
+
+func (x *NoteSync) ProtoReflect() protoreflect.Message {
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NoteSync.ProtoReflect.Descriptor instead.
+func (*NoteSync) Descriptor() ([]byte, []int) {
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *NoteSync) GetHost() []byte {
+	if x != nil {
+		return x.Host
+	}
+	return nil
+}
+
+func (x *NoteSync) GetTrouble() []byte {
+	if x != nil {
+		return x.Trouble
+	}
+	return nil
+}
+
+func (x *NoteSync) GetEvery() uint32 {
+	if x != nil {
+		return x.Every
+	}
+	return 0
+}
+
+func (x *NoteSync) GetTrial() bool {
+	if x != nil {
+		return x.Trial
+	}
+	return false
+}
+
+func (x *NoteSync) GetForget() bool {
+	if x != nil {
+		return x.Forget
+	}
+	return false
 }
 
 // NoteReceivers and the next three commands manage event receivers. They require feature level 3.
@@ -5100,7 +5100,6 @@ type Lease struct {
 	ByReservation bool                   `protobuf:"varint,27,opt,name=by_reservation,json=byReservation,proto3" json:"by_reservation,omitempty"`
 	Claimed       int64                  `protobuf:"varint,28,opt,name=claimed,proto3" json:"claimed,omitempty"`
 	Moved         bool                   `protobuf:"varint,29,opt,name=moved,proto3" json:"moved,omitempty"`
-	VendorClass   []byte                 `protobuf:"bytes,30,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5338,13 +5337,6 @@ func (x *Lease) GetMoved() bool {
 	return false
 }
 
-func (x *Lease) GetVendorClass() []byte {
-	if x != nil {
-		return x.VendorClass
-	}
-	return nil
-}
-
 var File_raftlog_v1_raftlog_proto protoreflect.FileDescriptor
 
 const file_raftlog_v1_raftlog_proto_rawDesc = "" +
@@ -5352,7 +5344,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x18raftlog/v1/raftlog.proto\x12\x11port67.raftlog.v1\"O\n" +
 	"\x05Entry\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
-	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xc9\x1a\n" +
+	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xc6\x1a\n" +
 	"\aCommand\x120\n" +
 	"\x05offer\x18\x01 \x01(\v2\x18.port67.raftlog.v1.OfferH\x00R\x05offer\x12-\n" +
 	"\x04bind\x18\x02 \x01(\v2\x17.port67.raftlog.v1.BindH\x00R\x04bind\x123\n" +
@@ -5383,7 +5375,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"checkpoint\x12C\n" +
 	"\freplace_node\x18\x15 \x01(\v2\x1e.port67.raftlog.v1.ReplaceNodeH\x00R\vreplaceNode\x12=\n" +
 	"\n" +
-	"take_lease\x18\x16 \x01(\v2\x1c.port67.raftlog.v1.TakeLeaseH\x00R\ttakeLease\x129\n" +
+	"take_lease\x18\x16 \x01(\v2\x1c.port67.raftlog.v1.TakeLeaseH\x00R\ttakeLease\x12:\n" +
+	"\tnote_sync\x18\x17 \x01(\v2\x1b.port67.raftlog.v1.NoteSyncH\x00R\bnoteSync\x129\n" +
 	"\bconflict\x18\x19 \x01(\v2\x1b.port67.raftlog.v1.ConflictH\x00R\bconflict\x12C\n" +
 	"\fend_recovery\x18\x1a \x01(\v2\x1e.port67.raftlog.v1.EndRecoveryH\x00R\vendRecovery\x12@\n" +
 	"\vput_account\x18\x1e \x01(\v2\x1d.port67.raftlog.v1.PutAccountH\x00R\n" +
@@ -5411,9 +5404,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x0ebegin_recovery\x180 \x01(\v2 .port67.raftlog.v1.BeginRecoveryH\x00R\rbeginRecovery\x12S\n" +
 	"\x12forget_old_members\x181 \x01(\v2#.port67.raftlog.v1.ForgetOldMembersH\x00R\x10forgetOldMembers\x12:\n" +
 	"\tend_waits\x182 \x01(\v2\x1b.port67.raftlog.v1.EndWaitsH\x00R\bendWaits\x12L\n" +
-	"\x0fconfirm_restore\x18< \x01(\v2!.port67.raftlog.v1.ConfirmRestoreH\x00R\x0econfirmRestore\x12=\n" +
-	"\n" +
-	"set_ticket\x18F \x01(\v2\x1c.port67.raftlog.v1.SetTicketH\x00R\tsetTicket\x12A\n" +
+	"\x0fconfirm_restore\x18< \x01(\v2!.port67.raftlog.v1.ConfirmRestoreH\x00R\x0econfirmRestore\x12A\n" +
 	"\vnote_source\x18\xb4\x01 \x01(\v2\x1d.port67.raftlog.v1.NoteSourceH\x00R\n" +
 	"noteSource\x12D\n" +
 	"\fpause_source\x18\xb5\x01 \x01(\v2\x1e.port67.raftlog.v1.PauseSourceH\x00R\vpauseSource\x12H\n" +
@@ -5441,15 +5432,14 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
 	"\x04wish\x18\x03 \x01(\fR\x04wish\x12\x14\n" +
-	"\x05asked\x18\x04 \x01(\fR\x05asked\"\xb9\x01\n" +
+	"\x05asked\x18\x04 \x01(\fR\x05asked\"\x96\x01\n" +
 	"\x04Bind\x121\n" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
 	"\x04addr\x18\x03 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04mode\x18\x04 \x01(\rR\x04mode\x12\x1f\n" +
 	"\vasked_lease\x18\x05 \x01(\rR\n" +
-	"askedLease\x12!\n" +
-	"\fvendor_class\x18\x06 \x01(\fR\vvendorClass\"\xa2\x02\n" +
+	"askedLease\"\xff\x01\n" +
 	"\x06Extend\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1f\n" +
@@ -5464,8 +5454,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\n" +
 	"only_event\x18\t \x01(\bR\tonlyEvent\x12\x16\n" +
 	"\x06booted\x18\n" +
-	" \x01(\x03R\x06booted\x12!\n" +
-	"\fvendor_class\x18\v \x01(\fR\vvendorClass\"\x99\x01\n" +
+	" \x01(\x03R\x06booted\"\x99\x01\n" +
 	"\aRelease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -5499,11 +5488,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\a_config\">\n" +
 	"\bNoteFile\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\fR\x06author\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"T\n" +
-	"\tSetTicket\x12\x16\n" +
-	"\x06ticket\x18\x01 \x01(\fR\x06ticket\x12\x1b\n" +
-	"\ttook_over\x18\x02 \x01(\fR\btookOver\x12\x12\n" +
-	"\x04wall\x18\x03 \x01(\x03R\x04wall\"\xc4\x01\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"\xc4\x01\n" +
 	"\vDeleteLease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x16\n" +
@@ -5684,7 +5669,13 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\fR\x06origin\x12$\n" +
 	"\rauthorization\x18\x03 \x01(\fR\rauthorization\x12\x1c\n" +
-	"\tauthority\x18\x04 \x01(\fR\tauthority\"J\n" +
+	"\tauthority\x18\x04 \x01(\fR\tauthority\"|\n" +
+	"\bNoteSync\x12\x12\n" +
+	"\x04host\x18\x01 \x01(\fR\x04host\x12\x18\n" +
+	"\atrouble\x18\x02 \x01(\fR\atrouble\x12\x14\n" +
+	"\x05every\x18\x03 \x01(\rR\x05every\x12\x14\n" +
+	"\x05trial\x18\x04 \x01(\bR\x05trial\x12\x16\n" +
+	"\x06forget\x18\x05 \x01(\bR\x06forget\"J\n" +
 	"\rNoteReceivers\x129\n" +
 	"\treceivers\x18\x01 \x03(\v2\x1b.port67.raftlog.v1.ReceiverR\treceivers\"\x95\x02\n" +
 	"\bReceiver\x12\x12\n" +
@@ -5745,7 +5736,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\breserved\x18\t \x03(\v2$.port67.raftlog.v1.ReservationResultR\breserved\"E\n" +
 	"\x11ReservationResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\x91\x06\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xee\x05\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\fR\x06client\x12\x16\n" +
@@ -5779,8 +5770,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\aearlier\x18\x1a \x01(\fR\aearlier\x12%\n" +
 	"\x0eby_reservation\x18\x1b \x01(\bR\rbyReservation\x12\x18\n" +
 	"\aclaimed\x18\x1c \x01(\x03R\aclaimed\x12\x14\n" +
-	"\x05moved\x18\x1d \x01(\bR\x05moved\x12!\n" +
-	"\fvendor_class\x18\x1e \x01(\fR\vvendorClassB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
+	"\x05moved\x18\x1d \x01(\bR\x05movedB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
 
 var (
 	file_raftlog_v1_raftlog_proto_rawDescOnce sync.Once
@@ -5808,47 +5798,47 @@ var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Tick)(nil),               // 9: port67.raftlog.v1.Tick
 	(*SetConfig)(nil),          // 10: port67.raftlog.v1.SetConfig
 	(*NoteFile)(nil),           // 11: port67.raftlog.v1.NoteFile
-	(*SetTicket)(nil),          // 12: port67.raftlog.v1.SetTicket
-	(*DeleteLease)(nil),        // 13: port67.raftlog.v1.DeleteLease
-	(*ReleaseLease)(nil),       // 14: port67.raftlog.v1.ReleaseLease
-	(*TakeLease)(nil),          // 15: port67.raftlog.v1.TakeLease
-	(*ClearDeclined)(nil),      // 16: port67.raftlog.v1.ClearDeclined
-	(*AdvanceTime)(nil),        // 17: port67.raftlog.v1.AdvanceTime
-	(*EndRecovery)(nil),        // 18: port67.raftlog.v1.EndRecovery
-	(*BeginRecovery)(nil),      // 19: port67.raftlog.v1.BeginRecovery
-	(*ForgetOldMembers)(nil),   // 20: port67.raftlog.v1.ForgetOldMembers
-	(*ConfirmRestore)(nil),     // 21: port67.raftlog.v1.ConfirmRestore
-	(*EndWaits)(nil),           // 22: port67.raftlog.v1.EndWaits
-	(*SetBuckets)(nil),         // 23: port67.raftlog.v1.SetBuckets
-	(*Found)(nil),              // 24: port67.raftlog.v1.Found
-	(*PutNode)(nil),            // 25: port67.raftlog.v1.PutNode
-	(*RemoveNode)(nil),         // 26: port67.raftlog.v1.RemoveNode
-	(*ReplaceNode)(nil),        // 27: port67.raftlog.v1.ReplaceNode
-	(*Conclude)(nil),           // 28: port67.raftlog.v1.Conclude
-	(*ChangeAuthority)(nil),    // 29: port67.raftlog.v1.ChangeAuthority
-	(*DrainNode)(nil),          // 30: port67.raftlog.v1.DrainNode
-	(*AddToken)(nil),           // 31: port67.raftlog.v1.AddToken
-	(*UseToken)(nil),           // 32: port67.raftlog.v1.UseToken
-	(*SetLevel)(nil),           // 33: port67.raftlog.v1.SetLevel
-	(*Checkpoint)(nil),         // 34: port67.raftlog.v1.Checkpoint
-	(*PutAccount)(nil),         // 35: port67.raftlog.v1.PutAccount
-	(*Prefix)(nil),             // 36: port67.raftlog.v1.Prefix
-	(*DeleteAccount)(nil),      // 37: port67.raftlog.v1.DeleteAccount
-	(*AddAPIToken)(nil),        // 38: port67.raftlog.v1.AddAPIToken
-	(*RevokeAPIToken)(nil),     // 39: port67.raftlog.v1.RevokeAPIToken
-	(*Audited)(nil),            // 40: port67.raftlog.v1.Audited
-	(*LeadZones)(nil),          // 41: port67.raftlog.v1.LeadZones
-	(*NoteRecords)(nil),        // 42: port67.raftlog.v1.NoteRecords
-	(*ZoneRecord)(nil),         // 43: port67.raftlog.v1.ZoneRecord
-	(*ZoneTrouble)(nil),        // 44: port67.raftlog.v1.ZoneTrouble
-	(*PutZoneKey)(nil),         // 45: port67.raftlog.v1.PutZoneKey
-	(*DeleteZoneKey)(nil),      // 46: port67.raftlog.v1.DeleteZoneKey
-	(*RetryNames)(nil),         // 47: port67.raftlog.v1.RetryNames
-	(*ChangeReservations)(nil), // 48: port67.raftlog.v1.ChangeReservations
-	(*ReservationChange)(nil),  // 49: port67.raftlog.v1.ReservationChange
-	(*NoteSource)(nil),         // 50: port67.raftlog.v1.NoteSource
-	(*PauseSource)(nil),        // 51: port67.raftlog.v1.PauseSource
-	(*PutSourceKey)(nil),       // 52: port67.raftlog.v1.PutSourceKey
+	(*DeleteLease)(nil),        // 12: port67.raftlog.v1.DeleteLease
+	(*ReleaseLease)(nil),       // 13: port67.raftlog.v1.ReleaseLease
+	(*TakeLease)(nil),          // 14: port67.raftlog.v1.TakeLease
+	(*ClearDeclined)(nil),      // 15: port67.raftlog.v1.ClearDeclined
+	(*AdvanceTime)(nil),        // 16: port67.raftlog.v1.AdvanceTime
+	(*EndRecovery)(nil),        // 17: port67.raftlog.v1.EndRecovery
+	(*BeginRecovery)(nil),      // 18: port67.raftlog.v1.BeginRecovery
+	(*ForgetOldMembers)(nil),   // 19: port67.raftlog.v1.ForgetOldMembers
+	(*ConfirmRestore)(nil),     // 20: port67.raftlog.v1.ConfirmRestore
+	(*EndWaits)(nil),           // 21: port67.raftlog.v1.EndWaits
+	(*SetBuckets)(nil),         // 22: port67.raftlog.v1.SetBuckets
+	(*Found)(nil),              // 23: port67.raftlog.v1.Found
+	(*PutNode)(nil),            // 24: port67.raftlog.v1.PutNode
+	(*RemoveNode)(nil),         // 25: port67.raftlog.v1.RemoveNode
+	(*ReplaceNode)(nil),        // 26: port67.raftlog.v1.ReplaceNode
+	(*Conclude)(nil),           // 27: port67.raftlog.v1.Conclude
+	(*ChangeAuthority)(nil),    // 28: port67.raftlog.v1.ChangeAuthority
+	(*DrainNode)(nil),          // 29: port67.raftlog.v1.DrainNode
+	(*AddToken)(nil),           // 30: port67.raftlog.v1.AddToken
+	(*UseToken)(nil),           // 31: port67.raftlog.v1.UseToken
+	(*SetLevel)(nil),           // 32: port67.raftlog.v1.SetLevel
+	(*Checkpoint)(nil),         // 33: port67.raftlog.v1.Checkpoint
+	(*PutAccount)(nil),         // 34: port67.raftlog.v1.PutAccount
+	(*Prefix)(nil),             // 35: port67.raftlog.v1.Prefix
+	(*DeleteAccount)(nil),      // 36: port67.raftlog.v1.DeleteAccount
+	(*AddAPIToken)(nil),        // 37: port67.raftlog.v1.AddAPIToken
+	(*RevokeAPIToken)(nil),     // 38: port67.raftlog.v1.RevokeAPIToken
+	(*Audited)(nil),            // 39: port67.raftlog.v1.Audited
+	(*LeadZones)(nil),          // 40: port67.raftlog.v1.LeadZones
+	(*NoteRecords)(nil),        // 41: port67.raftlog.v1.NoteRecords
+	(*ZoneRecord)(nil),         // 42: port67.raftlog.v1.ZoneRecord
+	(*ZoneTrouble)(nil),        // 43: port67.raftlog.v1.ZoneTrouble
+	(*PutZoneKey)(nil),         // 44: port67.raftlog.v1.PutZoneKey
+	(*DeleteZoneKey)(nil),      // 45: port67.raftlog.v1.DeleteZoneKey
+	(*RetryNames)(nil),         // 46: port67.raftlog.v1.RetryNames
+	(*ChangeReservations)(nil), // 47: port67.raftlog.v1.ChangeReservations
+	(*ReservationChange)(nil),  // 48: port67.raftlog.v1.ReservationChange
+	(*NoteSource)(nil),         // 49: port67.raftlog.v1.NoteSource
+	(*PauseSource)(nil),        // 50: port67.raftlog.v1.PauseSource
+	(*PutSourceKey)(nil),       // 51: port67.raftlog.v1.PutSourceKey
+	(*NoteSync)(nil),           // 52: port67.raftlog.v1.NoteSync
 	(*NoteReceivers)(nil),      // 53: port67.raftlog.v1.NoteReceivers
 	(*Receiver)(nil),           // 54: port67.raftlog.v1.Receiver
 	(*Alarm)(nil),              // 55: port67.raftlog.v1.Alarm
@@ -5870,49 +5860,49 @@ var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	7,  // 5: port67.raftlog.v1.Command.decline:type_name -> port67.raftlog.v1.Decline
 	9,  // 6: port67.raftlog.v1.Command.tick:type_name -> port67.raftlog.v1.Tick
 	10, // 7: port67.raftlog.v1.Command.set_config:type_name -> port67.raftlog.v1.SetConfig
-	13, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
-	14, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
-	16, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
-	17, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
-	23, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
-	24, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
-	25, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
-	26, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
-	30, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
-	31, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
-	32, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
-	33, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
-	34, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
-	27, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
-	15, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
-	8,  // 23: port67.raftlog.v1.Command.conflict:type_name -> port67.raftlog.v1.Conflict
-	18, // 24: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
-	35, // 25: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
-	37, // 26: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
-	38, // 27: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
-	39, // 28: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
-	40, // 29: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
-	59, // 30: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
-	41, // 31: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
-	42, // 32: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
-	45, // 33: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
-	46, // 34: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
-	47, // 35: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
-	48, // 36: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
-	53, // 37: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
-	56, // 38: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
-	57, // 39: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
-	58, // 40: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
-	28, // 41: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
-	29, // 42: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
-	19, // 43: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
-	20, // 44: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
-	22, // 45: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
-	21, // 46: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
-	12, // 47: port67.raftlog.v1.Command.set_ticket:type_name -> port67.raftlog.v1.SetTicket
-	50, // 48: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
-	51, // 49: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
-	52, // 50: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
+	12, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
+	13, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
+	15, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
+	16, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
+	22, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
+	23, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
+	24, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
+	25, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
+	29, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
+	30, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
+	31, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
+	32, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
+	33, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
+	26, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
+	14, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
+	52, // 23: port67.raftlog.v1.Command.note_sync:type_name -> port67.raftlog.v1.NoteSync
+	8,  // 24: port67.raftlog.v1.Command.conflict:type_name -> port67.raftlog.v1.Conflict
+	17, // 25: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
+	34, // 26: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
+	36, // 27: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
+	37, // 28: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
+	38, // 29: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
+	39, // 30: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
+	59, // 31: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
+	40, // 32: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
+	41, // 33: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
+	44, // 34: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
+	45, // 35: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
+	46, // 36: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
+	47, // 37: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
+	53, // 38: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
+	56, // 39: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
+	57, // 40: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
+	58, // 41: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
+	27, // 42: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
+	28, // 43: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
+	18, // 44: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
+	19, // 45: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
+	21, // 46: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
+	20, // 47: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
+	49, // 48: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
+	50, // 49: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
+	51, // 50: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
 	11, // 51: port67.raftlog.v1.Command.note_file:type_name -> port67.raftlog.v1.NoteFile
 	2,  // 52: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
 	2,  // 53: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
@@ -5921,11 +5911,11 @@ var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	60, // 56: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
 	60, // 57: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
 	60, // 58: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
-	36, // 59: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
+	35, // 59: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
 	1,  // 60: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
-	43, // 61: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
-	44, // 62: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
-	49, // 63: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
+	42, // 61: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
+	43, // 62: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
+	48, // 63: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
 	54, // 64: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
 	55, // 65: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
 	1,  // 66: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
@@ -5967,6 +5957,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 		(*Command_Checkpoint)(nil),
 		(*Command_ReplaceNode)(nil),
 		(*Command_TakeLease)(nil),
+		(*Command_NoteSync)(nil),
 		(*Command_Conflict)(nil),
 		(*Command_EndRecovery)(nil),
 		(*Command_PutAccount)(nil),
@@ -5991,7 +5982,6 @@ func file_raftlog_v1_raftlog_proto_init() {
 		(*Command_ForgetOldMembers)(nil),
 		(*Command_EndWaits)(nil),
 		(*Command_ConfirmRestore)(nil),
-		(*Command_SetTicket)(nil),
 		(*Command_NoteSource)(nil),
 		(*Command_PauseSource)(nil),
 		(*Command_PutSourceKey)(nil),
