@@ -136,6 +136,7 @@ type Command struct {
 	//	*Command_ForgetOldMembers
 	//	*Command_EndWaits
 	//	*Command_ConfirmRestore
+	//	*Command_SetTicket
 	//	*Command_NoteSource
 	//	*Command_PauseSource
 	//	*Command_PutSourceKey
@@ -605,6 +606,15 @@ func (x *Command) GetConfirmRestore() *ConfirmRestore {
 	return nil
 }
 
+func (x *Command) GetSetTicket() *SetTicket {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_SetTicket); ok {
+			return x.SetTicket
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetNoteSource() *NoteSource {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_NoteSource); ok {
@@ -833,6 +843,10 @@ type Command_ConfirmRestore struct {
 	ConfirmRestore *ConfirmRestore `protobuf:"bytes,60,opt,name=confirm_restore,json=confirmRestore,proto3,oneof"`
 }
 
+type Command_SetTicket struct {
+	SetTicket *SetTicket `protobuf:"bytes,70,opt,name=set_ticket,json=setTicket,proto3,oneof"`
+}
+
 type Command_NoteSource struct {
 	NoteSource *NoteSource `protobuf:"bytes,180,opt,name=note_source,json=noteSource,proto3,oneof"`
 }
@@ -942,6 +956,8 @@ func (*Command_ForgetOldMembers) isCommand_Kind() {}
 func (*Command_EndWaits) isCommand_Kind() {}
 
 func (*Command_ConfirmRestore) isCommand_Kind() {}
+
+func (*Command_SetTicket) isCommand_Kind() {}
 
 func (*Command_NoteSource) isCommand_Kind() {}
 
@@ -1166,6 +1182,7 @@ type Bind struct {
 	Addr          []byte                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
 	Mode          uint32                 `protobuf:"varint,4,opt,name=mode,proto3" json:"mode,omitempty"`
 	AskedLease    uint32                 `protobuf:"varint,5,opt,name=asked_lease,json=askedLease,proto3" json:"asked_lease,omitempty"`
+	VendorClass   []byte                 `protobuf:"bytes,6,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1235,6 +1252,13 @@ func (x *Bind) GetAskedLease() uint32 {
 	return 0
 }
 
+func (x *Bind) GetVendorClass() []byte {
+	if x != nil {
+		return x.VendorClass
+	}
+	return nil
+}
+
 type Extend struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Addr          []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
@@ -1247,6 +1271,7 @@ type Extend struct {
 	Xid           uint32                 `protobuf:"varint,8,opt,name=xid,proto3" json:"xid,omitempty"`
 	OnlyEvent     bool                   `protobuf:"varint,9,opt,name=only_event,json=onlyEvent,proto3" json:"only_event,omitempty"`
 	Booted        int64                  `protobuf:"varint,10,opt,name=booted,proto3" json:"booted,omitempty"`
+	VendorClass   []byte                 `protobuf:"bytes,11,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1349,6 +1374,13 @@ func (x *Extend) GetBooted() int64 {
 		return x.Booted
 	}
 	return 0
+}
+
+func (x *Extend) GetVendorClass() []byte {
+	if x != nil {
+		return x.VendorClass
+	}
+	return nil
 }
 
 type Release struct {
@@ -1779,6 +1811,67 @@ func (x *NoteFile) GetRevision() uint64 {
 	return 0
 }
 
+// SetTicket requires feature level 11.
+type SetTicket struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ticket        []byte                 `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	TookOver      []byte                 `protobuf:"bytes,2,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"`
+	Wall          int64                  `protobuf:"varint,3,opt,name=wall,proto3" json:"wall,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetTicket) Reset() {
+	*x = SetTicket{}
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetTicket) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetTicket) ProtoMessage() {}
+
+func (x *SetTicket) ProtoReflect() protoreflect.Message {
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetTicket.ProtoReflect.Descriptor instead.
+func (*SetTicket) Descriptor() ([]byte, []int) {
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SetTicket) GetTicket() []byte {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
+func (x *SetTicket) GetTookOver() []byte {
+	if x != nil {
+		return x.TookOver
+	}
+	return nil
+}
+
+func (x *SetTicket) GetWall() int64 {
+	if x != nil {
+		return x.Wall
+	}
+	return 0
+}
+
 type DeleteLease struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Addr   []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
@@ -1795,7 +1888,7 @@ type DeleteLease struct {
 
 func (x *DeleteLease) Reset() {
 	*x = DeleteLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +1900,7 @@ func (x *DeleteLease) String() string {
 func (*DeleteLease) ProtoMessage() {}
 
 func (x *DeleteLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +1913,7 @@ func (x *DeleteLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLease.ProtoReflect.Descriptor instead.
 func (*DeleteLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteLease) GetAddr() []byte {
@@ -1883,7 +1976,7 @@ type ReleaseLease struct {
 
 func (x *ReleaseLease) Reset() {
 	*x = ReleaseLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +1988,7 @@ func (x *ReleaseLease) String() string {
 func (*ReleaseLease) ProtoMessage() {}
 
 func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +2001,7 @@ func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLease.ProtoReflect.Descriptor instead.
 func (*ReleaseLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReleaseLease) GetAddr() []byte {
@@ -1947,7 +2040,7 @@ type TakeLease struct {
 
 func (x *TakeLease) Reset() {
 	*x = TakeLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1959,7 +2052,7 @@ func (x *TakeLease) String() string {
 func (*TakeLease) ProtoMessage() {}
 
 func (x *TakeLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1972,7 +2065,7 @@ func (x *TakeLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeLease.ProtoReflect.Descriptor instead.
 func (*TakeLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TakeLease) GetClient() *Client {
@@ -2034,7 +2127,7 @@ type ClearDeclined struct {
 
 func (x *ClearDeclined) Reset() {
 	*x = ClearDeclined{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2139,7 @@ func (x *ClearDeclined) String() string {
 func (*ClearDeclined) ProtoMessage() {}
 
 func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2152,7 @@ func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearDeclined.ProtoReflect.Descriptor instead.
 func (*ClearDeclined) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClearDeclined) GetAddr() []byte {
@@ -2086,7 +2179,7 @@ type AdvanceTime struct {
 
 func (x *AdvanceTime) Reset() {
 	*x = AdvanceTime{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2098,7 +2191,7 @@ func (x *AdvanceTime) String() string {
 func (*AdvanceTime) ProtoMessage() {}
 
 func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2111,7 +2204,7 @@ func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTime.ProtoReflect.Descriptor instead.
 func (*AdvanceTime) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AdvanceTime) GetBy() uint32 {
@@ -2139,7 +2232,7 @@ type EndRecovery struct {
 
 func (x *EndRecovery) Reset() {
 	*x = EndRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2244,7 @@ func (x *EndRecovery) String() string {
 func (*EndRecovery) ProtoMessage() {}
 
 func (x *EndRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2257,7 @@ func (x *EndRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecovery.ProtoReflect.Descriptor instead.
 func (*EndRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *EndRecovery) GetAuthor() []byte {
@@ -2199,7 +2292,7 @@ type BeginRecovery struct {
 
 func (x *BeginRecovery) Reset() {
 	*x = BeginRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2211,7 +2304,7 @@ func (x *BeginRecovery) String() string {
 func (*BeginRecovery) ProtoMessage() {}
 
 func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2224,7 +2317,7 @@ func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRecovery.ProtoReflect.Descriptor instead.
 func (*BeginRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *BeginRecovery) GetTerm() uint64 {
@@ -2256,7 +2349,7 @@ type ForgetOldMembers struct {
 
 func (x *ForgetOldMembers) Reset() {
 	*x = ForgetOldMembers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2361,7 @@ func (x *ForgetOldMembers) String() string {
 func (*ForgetOldMembers) ProtoMessage() {}
 
 func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2374,7 @@ func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetOldMembers.ProtoReflect.Descriptor instead.
 func (*ForgetOldMembers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
 }
 
 type ConfirmRestore struct {
@@ -2294,7 +2387,7 @@ type ConfirmRestore struct {
 
 func (x *ConfirmRestore) Reset() {
 	*x = ConfirmRestore{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2306,7 +2399,7 @@ func (x *ConfirmRestore) String() string {
 func (*ConfirmRestore) ProtoMessage() {}
 
 func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2319,7 +2412,7 @@ func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestore.ProtoReflect.Descriptor instead.
 func (*ConfirmRestore) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ConfirmRestore) GetCredentials() bool {
@@ -2345,7 +2438,7 @@ type EndWaits struct {
 
 func (x *EndWaits) Reset() {
 	*x = EndWaits{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2357,7 +2450,7 @@ func (x *EndWaits) String() string {
 func (*EndWaits) ProtoMessage() {}
 
 func (x *EndWaits) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2370,7 +2463,7 @@ func (x *EndWaits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndWaits.ProtoReflect.Descriptor instead.
 func (*EndWaits) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *EndWaits) GetThrough() uint64 {
@@ -2393,7 +2486,7 @@ type SetBuckets struct {
 
 func (x *SetBuckets) Reset() {
 	*x = SetBuckets{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2405,7 +2498,7 @@ func (x *SetBuckets) String() string {
 func (*SetBuckets) ProtoMessage() {}
 
 func (x *SetBuckets) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2418,7 +2511,7 @@ func (x *SetBuckets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBuckets.ProtoReflect.Descriptor instead.
 func (*SetBuckets) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetBuckets) GetEpoch() uint64 {
@@ -2454,7 +2547,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2559,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2572,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Found) GetClusterId() []byte {
@@ -2519,7 +2612,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2624,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2637,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -2564,7 +2657,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2576,7 +2669,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2589,7 +2682,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemoveNode) GetId() []byte {
@@ -2616,7 +2709,7 @@ type ReplaceNode struct {
 
 func (x *ReplaceNode) Reset() {
 	*x = ReplaceNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2721,7 @@ func (x *ReplaceNode) String() string {
 func (*ReplaceNode) ProtoMessage() {}
 
 func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2734,7 @@ func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceNode.ProtoReflect.Descriptor instead.
 func (*ReplaceNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReplaceNode) GetOld() []byte {
@@ -2667,7 +2760,7 @@ type Conclude struct {
 
 func (x *Conclude) Reset() {
 	*x = Conclude{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2679,7 +2772,7 @@ func (x *Conclude) String() string {
 func (*Conclude) ProtoMessage() {}
 
 func (x *Conclude) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2692,7 +2785,7 @@ func (x *Conclude) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conclude.ProtoReflect.Descriptor instead.
 func (*Conclude) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Conclude) GetFailed() bool {
@@ -2714,7 +2807,7 @@ type ChangeAuthority struct {
 
 func (x *ChangeAuthority) Reset() {
 	*x = ChangeAuthority{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2819,7 @@ func (x *ChangeAuthority) String() string {
 func (*ChangeAuthority) ProtoMessage() {}
 
 func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2832,7 @@ func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAuthority.ProtoReflect.Descriptor instead.
 func (*ChangeAuthority) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ChangeAuthority) GetStep() uint32 {
@@ -2781,7 +2874,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2793,7 +2886,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2806,7 +2899,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DrainNode) GetId() []byte {
@@ -2841,7 +2934,7 @@ type AddToken struct {
 
 func (x *AddToken) Reset() {
 	*x = AddToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2853,7 +2946,7 @@ func (x *AddToken) String() string {
 func (*AddToken) ProtoMessage() {}
 
 func (x *AddToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2866,7 +2959,7 @@ func (x *AddToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddToken.ProtoReflect.Descriptor instead.
 func (*AddToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AddToken) GetHash() []byte {
@@ -2900,7 +2993,7 @@ type UseToken struct {
 
 func (x *UseToken) Reset() {
 	*x = UseToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2912,7 +3005,7 @@ func (x *UseToken) String() string {
 func (*UseToken) ProtoMessage() {}
 
 func (x *UseToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2925,7 +3018,7 @@ func (x *UseToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseToken.ProtoReflect.Descriptor instead.
 func (*UseToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UseToken) GetHash() []byte {
@@ -2951,7 +3044,7 @@ type SetLevel struct {
 
 func (x *SetLevel) Reset() {
 	*x = SetLevel{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2963,7 +3056,7 @@ func (x *SetLevel) String() string {
 func (*SetLevel) ProtoMessage() {}
 
 func (x *SetLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2976,7 +3069,7 @@ func (x *SetLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLevel.ProtoReflect.Descriptor instead.
 func (*SetLevel) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SetLevel) GetLevel() uint32 {
@@ -2998,7 +3091,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3010,7 +3103,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3023,7 +3116,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Checkpoint) GetIndex() uint64 {
@@ -3062,7 +3155,7 @@ type PutAccount struct {
 
 func (x *PutAccount) Reset() {
 	*x = PutAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3167,7 @@ func (x *PutAccount) String() string {
 func (*PutAccount) ProtoMessage() {}
 
 func (x *PutAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3180,7 @@ func (x *PutAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAccount.ProtoReflect.Descriptor instead.
 func (*PutAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PutAccount) GetExpected() uint64 {
@@ -3149,7 +3242,7 @@ type Prefix struct {
 
 func (x *Prefix) Reset() {
 	*x = Prefix{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3161,7 +3254,7 @@ func (x *Prefix) String() string {
 func (*Prefix) ProtoMessage() {}
 
 func (x *Prefix) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3174,7 +3267,7 @@ func (x *Prefix) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prefix.ProtoReflect.Descriptor instead.
 func (*Prefix) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Prefix) GetAddr() []byte {
@@ -3200,7 +3293,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3305,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3318,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DeleteAccount) GetName() []byte {
@@ -3252,7 +3345,7 @@ type AddAPIToken struct {
 
 func (x *AddAPIToken) Reset() {
 	*x = AddAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3264,7 +3357,7 @@ func (x *AddAPIToken) String() string {
 func (*AddAPIToken) ProtoMessage() {}
 
 func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3277,7 +3370,7 @@ func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAPIToken.ProtoReflect.Descriptor instead.
 func (*AddAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AddAPIToken) GetHash() []byte {
@@ -3352,7 +3445,7 @@ type RevokeAPIToken struct {
 
 func (x *RevokeAPIToken) Reset() {
 	*x = RevokeAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3364,7 +3457,7 @@ func (x *RevokeAPIToken) String() string {
 func (*RevokeAPIToken) ProtoMessage() {}
 
 func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3377,7 +3470,7 @@ func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAPIToken.ProtoReflect.Descriptor instead.
 func (*RevokeAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RevokeAPIToken) GetHash() []byte {
@@ -3404,7 +3497,7 @@ type Audited struct {
 
 func (x *Audited) Reset() {
 	*x = Audited{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3509,7 @@ func (x *Audited) String() string {
 func (*Audited) ProtoMessage() {}
 
 func (x *Audited) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3522,7 @@ func (x *Audited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Audited.ProtoReflect.Descriptor instead.
 func (*Audited) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Audited) GetAuthor() []byte {
@@ -3505,7 +3598,7 @@ type LeadZones struct {
 
 func (x *LeadZones) Reset() {
 	*x = LeadZones{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +3610,7 @@ func (x *LeadZones) String() string {
 func (*LeadZones) ProtoMessage() {}
 
 func (x *LeadZones) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +3623,7 @@ func (x *LeadZones) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadZones.ProtoReflect.Descriptor instead.
 func (*LeadZones) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LeadZones) GetNode() []byte {
@@ -3551,7 +3644,7 @@ type NoteRecords struct {
 
 func (x *NoteRecords) Reset() {
 	*x = NoteRecords{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3656,7 @@ func (x *NoteRecords) String() string {
 func (*NoteRecords) ProtoMessage() {}
 
 func (x *NoteRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3669,7 @@ func (x *NoteRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRecords.ProtoReflect.Descriptor instead.
 func (*NoteRecords) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *NoteRecords) GetTerm() uint64 {
@@ -3615,7 +3708,7 @@ type ZoneRecord struct {
 
 func (x *ZoneRecord) Reset() {
 	*x = ZoneRecord{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3627,7 +3720,7 @@ func (x *ZoneRecord) String() string {
 func (*ZoneRecord) ProtoMessage() {}
 
 func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3640,7 +3733,7 @@ func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneRecord.ProtoReflect.Descriptor instead.
 func (*ZoneRecord) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ZoneRecord) GetAddr() []byte {
@@ -3703,7 +3796,7 @@ type ZoneTrouble struct {
 
 func (x *ZoneTrouble) Reset() {
 	*x = ZoneTrouble{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3715,7 +3808,7 @@ func (x *ZoneTrouble) String() string {
 func (*ZoneTrouble) ProtoMessage() {}
 
 func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3728,7 +3821,7 @@ func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneTrouble.ProtoReflect.Descriptor instead.
 func (*ZoneTrouble) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ZoneTrouble) GetZone() []byte {
@@ -3765,7 +3858,7 @@ type PutZoneKey struct {
 
 func (x *PutZoneKey) Reset() {
 	*x = PutZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3777,7 +3870,7 @@ func (x *PutZoneKey) String() string {
 func (*PutZoneKey) ProtoMessage() {}
 
 func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3790,7 +3883,7 @@ func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutZoneKey.ProtoReflect.Descriptor instead.
 func (*PutZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PutZoneKey) GetName() []byte {
@@ -3837,7 +3930,7 @@ type DeleteZoneKey struct {
 
 func (x *DeleteZoneKey) Reset() {
 	*x = DeleteZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3849,7 +3942,7 @@ func (x *DeleteZoneKey) String() string {
 func (*DeleteZoneKey) ProtoMessage() {}
 
 func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3862,7 +3955,7 @@ func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteZoneKey.ProtoReflect.Descriptor instead.
 func (*DeleteZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DeleteZoneKey) GetName() []byte {
@@ -3881,7 +3974,7 @@ type RetryNames struct {
 
 func (x *RetryNames) Reset() {
 	*x = RetryNames{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3893,7 +3986,7 @@ func (x *RetryNames) String() string {
 func (*RetryNames) ProtoMessage() {}
 
 func (x *RetryNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3906,7 +3999,7 @@ func (x *RetryNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNames.ProtoReflect.Descriptor instead.
 func (*RetryNames) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RetryNames) GetName() []byte {
@@ -3928,7 +4021,7 @@ type ChangeReservations struct {
 
 func (x *ChangeReservations) Reset() {
 	*x = ChangeReservations{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3940,7 +4033,7 @@ func (x *ChangeReservations) String() string {
 func (*ChangeReservations) ProtoMessage() {}
 
 func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3953,7 +4046,7 @@ func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeReservations.ProtoReflect.Descriptor instead.
 func (*ChangeReservations) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ChangeReservations) GetChanges() []*ReservationChange {
@@ -3982,7 +4075,7 @@ type ReservationChange struct {
 
 func (x *ReservationChange) Reset() {
 	*x = ReservationChange{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4087,7 @@ func (x *ReservationChange) String() string {
 func (*ReservationChange) ProtoMessage() {}
 
 func (x *ReservationChange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4100,7 @@ func (x *ReservationChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationChange.ProtoReflect.Descriptor instead.
 func (*ReservationChange) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReservationChange) GetRecord() []byte {
@@ -4056,7 +4149,7 @@ type NoteSource struct {
 
 func (x *NoteSource) Reset() {
 	*x = NoteSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4068,7 +4161,7 @@ func (x *NoteSource) String() string {
 func (*NoteSource) ProtoMessage() {}
 
 func (x *NoteSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4081,7 +4174,7 @@ func (x *NoteSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteSource.ProtoReflect.Descriptor instead.
 func (*NoteSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *NoteSource) GetName() []byte {
@@ -4157,7 +4250,7 @@ type PauseSource struct {
 
 func (x *PauseSource) Reset() {
 	*x = PauseSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4262,7 @@ func (x *PauseSource) String() string {
 func (*PauseSource) ProtoMessage() {}
 
 func (x *PauseSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4275,7 @@ func (x *PauseSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSource.ProtoReflect.Descriptor instead.
 func (*PauseSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PauseSource) GetName() []byte {
@@ -4211,7 +4304,7 @@ type PutSourceKey struct {
 
 func (x *PutSourceKey) Reset() {
 	*x = PutSourceKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4223,7 +4316,7 @@ func (x *PutSourceKey) String() string {
 func (*PutSourceKey) ProtoMessage() {}
 
 func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4236,7 +4329,7 @@ func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSourceKey.ProtoReflect.Descriptor instead.
 func (*PutSourceKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PutSourceKey) GetName() []byte {
@@ -4281,7 +4374,7 @@ type NoteSync struct {
 
 func (x *NoteSync) Reset() {
 	*x = NoteSync{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4293,7 +4386,7 @@ func (x *NoteSync) String() string {
 func (*NoteSync) ProtoMessage() {}
 
 func (x *NoteSync) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4306,7 +4399,7 @@ func (x *NoteSync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteSync.ProtoReflect.Descriptor instead.
 func (*NoteSync) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *NoteSync) GetHost() []byte {
@@ -4354,7 +4447,7 @@ type NoteReceivers struct {
 
 func (x *NoteReceivers) Reset() {
 	*x = NoteReceivers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4459,7 @@ func (x *NoteReceivers) String() string {
 func (*NoteReceivers) ProtoMessage() {}
 
 func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4472,7 @@ func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteReceivers.ProtoReflect.Descriptor instead.
 func (*NoteReceivers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *NoteReceivers) GetReceivers() []*Receiver {
@@ -4407,7 +4500,7 @@ type Receiver struct {
 
 func (x *Receiver) Reset() {
 	*x = Receiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4419,7 +4512,7 @@ func (x *Receiver) String() string {
 func (*Receiver) ProtoMessage() {}
 
 func (x *Receiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4432,7 +4525,7 @@ func (x *Receiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receiver.ProtoReflect.Descriptor instead.
 func (*Receiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Receiver) GetName() []byte {
@@ -4515,7 +4608,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4527,7 +4620,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4633,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Alarm) GetSubject() []byte {
@@ -4569,7 +4662,7 @@ type PutReceiverKey struct {
 
 func (x *PutReceiverKey) Reset() {
 	*x = PutReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4581,7 +4674,7 @@ func (x *PutReceiverKey) String() string {
 func (*PutReceiverKey) ProtoMessage() {}
 
 func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4594,7 +4687,7 @@ func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceiverKey.ProtoReflect.Descriptor instead.
 func (*PutReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PutReceiverKey) GetReceiver() []byte {
@@ -4634,7 +4727,7 @@ type DeleteReceiverKey struct {
 
 func (x *DeleteReceiverKey) Reset() {
 	*x = DeleteReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4646,7 +4739,7 @@ func (x *DeleteReceiverKey) String() string {
 func (*DeleteReceiverKey) ProtoMessage() {}
 
 func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4659,7 +4752,7 @@ func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReceiverKey.ProtoReflect.Descriptor instead.
 func (*DeleteReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DeleteReceiverKey) GetReceiver() []byte {
@@ -4678,7 +4771,7 @@ type ResumeReceiver struct {
 
 func (x *ResumeReceiver) Reset() {
 	*x = ResumeReceiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4783,7 @@ func (x *ResumeReceiver) String() string {
 func (*ResumeReceiver) ProtoMessage() {}
 
 func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4796,7 @@ func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReceiver.ProtoReflect.Descriptor instead.
 func (*ResumeReceiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ResumeReceiver) GetReceiver() []byte {
@@ -4724,7 +4817,7 @@ type Joint struct {
 
 func (x *Joint) Reset() {
 	*x = Joint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4736,7 +4829,7 @@ func (x *Joint) String() string {
 func (*Joint) ProtoMessage() {}
 
 func (x *Joint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4749,7 +4842,7 @@ func (x *Joint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Joint.ProtoReflect.Descriptor instead.
 func (*Joint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Joint) GetCommands() []*Command {
@@ -4781,7 +4874,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4793,7 +4886,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4806,7 +4899,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Node) GetId() []byte {
@@ -4926,7 +5019,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4938,7 +5031,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4951,7 +5044,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{61}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Result) GetRefusal() uint32 {
@@ -5027,7 +5120,7 @@ type ReservationResult struct {
 
 func (x *ReservationResult) Reset() {
 	*x = ReservationResult{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5039,7 +5132,7 @@ func (x *ReservationResult) String() string {
 func (*ReservationResult) ProtoMessage() {}
 
 func (x *ReservationResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5052,7 +5145,7 @@ func (x *ReservationResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationResult.ProtoReflect.Descriptor instead.
 func (*ReservationResult) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{62}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ReservationResult) GetNumber() uint64 {
@@ -5100,13 +5193,14 @@ type Lease struct {
 	ByReservation bool                   `protobuf:"varint,27,opt,name=by_reservation,json=byReservation,proto3" json:"by_reservation,omitempty"`
 	Claimed       int64                  `protobuf:"varint,28,opt,name=claimed,proto3" json:"claimed,omitempty"`
 	Moved         bool                   `protobuf:"varint,29,opt,name=moved,proto3" json:"moved,omitempty"`
+	VendorClass   []byte                 `protobuf:"bytes,30,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5118,7 +5212,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5131,7 +5225,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{63}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Lease) GetAddr() []byte {
@@ -5337,6 +5431,13 @@ func (x *Lease) GetMoved() bool {
 	return false
 }
 
+func (x *Lease) GetVendorClass() []byte {
+	if x != nil {
+		return x.VendorClass
+	}
+	return nil
+}
+
 var File_raftlog_v1_raftlog_proto protoreflect.FileDescriptor
 
 const file_raftlog_v1_raftlog_proto_rawDesc = "" +
@@ -5344,7 +5445,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x18raftlog/v1/raftlog.proto\x12\x11port67.raftlog.v1\"O\n" +
 	"\x05Entry\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
-	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xc6\x1a\n" +
+	"\bcommands\x18\x02 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\x85\x1b\n" +
 	"\aCommand\x120\n" +
 	"\x05offer\x18\x01 \x01(\v2\x18.port67.raftlog.v1.OfferH\x00R\x05offer\x12-\n" +
 	"\x04bind\x18\x02 \x01(\v2\x17.port67.raftlog.v1.BindH\x00R\x04bind\x123\n" +
@@ -5404,7 +5505,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x0ebegin_recovery\x180 \x01(\v2 .port67.raftlog.v1.BeginRecoveryH\x00R\rbeginRecovery\x12S\n" +
 	"\x12forget_old_members\x181 \x01(\v2#.port67.raftlog.v1.ForgetOldMembersH\x00R\x10forgetOldMembers\x12:\n" +
 	"\tend_waits\x182 \x01(\v2\x1b.port67.raftlog.v1.EndWaitsH\x00R\bendWaits\x12L\n" +
-	"\x0fconfirm_restore\x18< \x01(\v2!.port67.raftlog.v1.ConfirmRestoreH\x00R\x0econfirmRestore\x12A\n" +
+	"\x0fconfirm_restore\x18< \x01(\v2!.port67.raftlog.v1.ConfirmRestoreH\x00R\x0econfirmRestore\x12=\n" +
+	"\n" +
+	"set_ticket\x18F \x01(\v2\x1c.port67.raftlog.v1.SetTicketH\x00R\tsetTicket\x12A\n" +
 	"\vnote_source\x18\xb4\x01 \x01(\v2\x1d.port67.raftlog.v1.NoteSourceH\x00R\n" +
 	"noteSource\x12D\n" +
 	"\fpause_source\x18\xb5\x01 \x01(\v2\x1e.port67.raftlog.v1.PauseSourceH\x00R\vpauseSource\x12H\n" +
@@ -5432,14 +5535,15 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
 	"\x04wish\x18\x03 \x01(\fR\x04wish\x12\x14\n" +
-	"\x05asked\x18\x04 \x01(\fR\x05asked\"\x96\x01\n" +
+	"\x05asked\x18\x04 \x01(\fR\x05asked\"\xb9\x01\n" +
 	"\x04Bind\x121\n" +
 	"\x06client\x18\x01 \x01(\v2\x19.port67.raftlog.v1.ClientR\x06client\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\fR\x04link\x12\x12\n" +
 	"\x04addr\x18\x03 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04mode\x18\x04 \x01(\rR\x04mode\x12\x1f\n" +
 	"\vasked_lease\x18\x05 \x01(\rR\n" +
-	"askedLease\"\xff\x01\n" +
+	"askedLease\x12!\n" +
+	"\fvendor_class\x18\x06 \x01(\fR\vvendorClass\"\xa2\x02\n" +
 	"\x06Extend\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1f\n" +
@@ -5454,7 +5558,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\n" +
 	"only_event\x18\t \x01(\bR\tonlyEvent\x12\x16\n" +
 	"\x06booted\x18\n" +
-	" \x01(\x03R\x06booted\"\x99\x01\n" +
+	" \x01(\x03R\x06booted\x12!\n" +
+	"\fvendor_class\x18\v \x01(\fR\vvendorClass\"\x99\x01\n" +
 	"\aRelease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -5488,7 +5593,11 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\a_config\">\n" +
 	"\bNoteFile\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\fR\x06author\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"\xc4\x01\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"T\n" +
+	"\tSetTicket\x12\x16\n" +
+	"\x06ticket\x18\x01 \x01(\fR\x06ticket\x12\x1b\n" +
+	"\ttook_over\x18\x02 \x01(\fR\btookOver\x12\x12\n" +
+	"\x04wall\x18\x03 \x01(\x03R\x04wall\"\xc4\x01\n" +
 	"\vDeleteLease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x16\n" +
@@ -5736,7 +5845,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\breserved\x18\t \x03(\v2$.port67.raftlog.v1.ReservationResultR\breserved\"E\n" +
 	"\x11ReservationResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xee\x05\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\x91\x06\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\fR\x06client\x12\x16\n" +
@@ -5770,7 +5879,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\aearlier\x18\x1a \x01(\fR\aearlier\x12%\n" +
 	"\x0eby_reservation\x18\x1b \x01(\bR\rbyReservation\x12\x18\n" +
 	"\aclaimed\x18\x1c \x01(\x03R\aclaimed\x12\x14\n" +
-	"\x05moved\x18\x1d \x01(\bR\x05movedB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
+	"\x05moved\x18\x1d \x01(\bR\x05moved\x12!\n" +
+	"\fvendor_class\x18\x1e \x01(\fR\vvendorClassB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
 
 var (
 	file_raftlog_v1_raftlog_proto_rawDescOnce sync.Once
@@ -5784,7 +5894,7 @@ func file_raftlog_v1_raftlog_proto_rawDescGZIP() []byte {
 	return file_raftlog_v1_raftlog_proto_rawDescData
 }
 
-var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Entry)(nil),              // 0: port67.raftlog.v1.Entry
 	(*Command)(nil),            // 1: port67.raftlog.v1.Command
@@ -5798,58 +5908,59 @@ var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Tick)(nil),               // 9: port67.raftlog.v1.Tick
 	(*SetConfig)(nil),          // 10: port67.raftlog.v1.SetConfig
 	(*NoteFile)(nil),           // 11: port67.raftlog.v1.NoteFile
-	(*DeleteLease)(nil),        // 12: port67.raftlog.v1.DeleteLease
-	(*ReleaseLease)(nil),       // 13: port67.raftlog.v1.ReleaseLease
-	(*TakeLease)(nil),          // 14: port67.raftlog.v1.TakeLease
-	(*ClearDeclined)(nil),      // 15: port67.raftlog.v1.ClearDeclined
-	(*AdvanceTime)(nil),        // 16: port67.raftlog.v1.AdvanceTime
-	(*EndRecovery)(nil),        // 17: port67.raftlog.v1.EndRecovery
-	(*BeginRecovery)(nil),      // 18: port67.raftlog.v1.BeginRecovery
-	(*ForgetOldMembers)(nil),   // 19: port67.raftlog.v1.ForgetOldMembers
-	(*ConfirmRestore)(nil),     // 20: port67.raftlog.v1.ConfirmRestore
-	(*EndWaits)(nil),           // 21: port67.raftlog.v1.EndWaits
-	(*SetBuckets)(nil),         // 22: port67.raftlog.v1.SetBuckets
-	(*Found)(nil),              // 23: port67.raftlog.v1.Found
-	(*PutNode)(nil),            // 24: port67.raftlog.v1.PutNode
-	(*RemoveNode)(nil),         // 25: port67.raftlog.v1.RemoveNode
-	(*ReplaceNode)(nil),        // 26: port67.raftlog.v1.ReplaceNode
-	(*Conclude)(nil),           // 27: port67.raftlog.v1.Conclude
-	(*ChangeAuthority)(nil),    // 28: port67.raftlog.v1.ChangeAuthority
-	(*DrainNode)(nil),          // 29: port67.raftlog.v1.DrainNode
-	(*AddToken)(nil),           // 30: port67.raftlog.v1.AddToken
-	(*UseToken)(nil),           // 31: port67.raftlog.v1.UseToken
-	(*SetLevel)(nil),           // 32: port67.raftlog.v1.SetLevel
-	(*Checkpoint)(nil),         // 33: port67.raftlog.v1.Checkpoint
-	(*PutAccount)(nil),         // 34: port67.raftlog.v1.PutAccount
-	(*Prefix)(nil),             // 35: port67.raftlog.v1.Prefix
-	(*DeleteAccount)(nil),      // 36: port67.raftlog.v1.DeleteAccount
-	(*AddAPIToken)(nil),        // 37: port67.raftlog.v1.AddAPIToken
-	(*RevokeAPIToken)(nil),     // 38: port67.raftlog.v1.RevokeAPIToken
-	(*Audited)(nil),            // 39: port67.raftlog.v1.Audited
-	(*LeadZones)(nil),          // 40: port67.raftlog.v1.LeadZones
-	(*NoteRecords)(nil),        // 41: port67.raftlog.v1.NoteRecords
-	(*ZoneRecord)(nil),         // 42: port67.raftlog.v1.ZoneRecord
-	(*ZoneTrouble)(nil),        // 43: port67.raftlog.v1.ZoneTrouble
-	(*PutZoneKey)(nil),         // 44: port67.raftlog.v1.PutZoneKey
-	(*DeleteZoneKey)(nil),      // 45: port67.raftlog.v1.DeleteZoneKey
-	(*RetryNames)(nil),         // 46: port67.raftlog.v1.RetryNames
-	(*ChangeReservations)(nil), // 47: port67.raftlog.v1.ChangeReservations
-	(*ReservationChange)(nil),  // 48: port67.raftlog.v1.ReservationChange
-	(*NoteSource)(nil),         // 49: port67.raftlog.v1.NoteSource
-	(*PauseSource)(nil),        // 50: port67.raftlog.v1.PauseSource
-	(*PutSourceKey)(nil),       // 51: port67.raftlog.v1.PutSourceKey
-	(*NoteSync)(nil),           // 52: port67.raftlog.v1.NoteSync
-	(*NoteReceivers)(nil),      // 53: port67.raftlog.v1.NoteReceivers
-	(*Receiver)(nil),           // 54: port67.raftlog.v1.Receiver
-	(*Alarm)(nil),              // 55: port67.raftlog.v1.Alarm
-	(*PutReceiverKey)(nil),     // 56: port67.raftlog.v1.PutReceiverKey
-	(*DeleteReceiverKey)(nil),  // 57: port67.raftlog.v1.DeleteReceiverKey
-	(*ResumeReceiver)(nil),     // 58: port67.raftlog.v1.ResumeReceiver
-	(*Joint)(nil),              // 59: port67.raftlog.v1.Joint
-	(*Node)(nil),               // 60: port67.raftlog.v1.Node
-	(*Result)(nil),             // 61: port67.raftlog.v1.Result
-	(*ReservationResult)(nil),  // 62: port67.raftlog.v1.ReservationResult
-	(*Lease)(nil),              // 63: port67.raftlog.v1.Lease
+	(*SetTicket)(nil),          // 12: port67.raftlog.v1.SetTicket
+	(*DeleteLease)(nil),        // 13: port67.raftlog.v1.DeleteLease
+	(*ReleaseLease)(nil),       // 14: port67.raftlog.v1.ReleaseLease
+	(*TakeLease)(nil),          // 15: port67.raftlog.v1.TakeLease
+	(*ClearDeclined)(nil),      // 16: port67.raftlog.v1.ClearDeclined
+	(*AdvanceTime)(nil),        // 17: port67.raftlog.v1.AdvanceTime
+	(*EndRecovery)(nil),        // 18: port67.raftlog.v1.EndRecovery
+	(*BeginRecovery)(nil),      // 19: port67.raftlog.v1.BeginRecovery
+	(*ForgetOldMembers)(nil),   // 20: port67.raftlog.v1.ForgetOldMembers
+	(*ConfirmRestore)(nil),     // 21: port67.raftlog.v1.ConfirmRestore
+	(*EndWaits)(nil),           // 22: port67.raftlog.v1.EndWaits
+	(*SetBuckets)(nil),         // 23: port67.raftlog.v1.SetBuckets
+	(*Found)(nil),              // 24: port67.raftlog.v1.Found
+	(*PutNode)(nil),            // 25: port67.raftlog.v1.PutNode
+	(*RemoveNode)(nil),         // 26: port67.raftlog.v1.RemoveNode
+	(*ReplaceNode)(nil),        // 27: port67.raftlog.v1.ReplaceNode
+	(*Conclude)(nil),           // 28: port67.raftlog.v1.Conclude
+	(*ChangeAuthority)(nil),    // 29: port67.raftlog.v1.ChangeAuthority
+	(*DrainNode)(nil),          // 30: port67.raftlog.v1.DrainNode
+	(*AddToken)(nil),           // 31: port67.raftlog.v1.AddToken
+	(*UseToken)(nil),           // 32: port67.raftlog.v1.UseToken
+	(*SetLevel)(nil),           // 33: port67.raftlog.v1.SetLevel
+	(*Checkpoint)(nil),         // 34: port67.raftlog.v1.Checkpoint
+	(*PutAccount)(nil),         // 35: port67.raftlog.v1.PutAccount
+	(*Prefix)(nil),             // 36: port67.raftlog.v1.Prefix
+	(*DeleteAccount)(nil),      // 37: port67.raftlog.v1.DeleteAccount
+	(*AddAPIToken)(nil),        // 38: port67.raftlog.v1.AddAPIToken
+	(*RevokeAPIToken)(nil),     // 39: port67.raftlog.v1.RevokeAPIToken
+	(*Audited)(nil),            // 40: port67.raftlog.v1.Audited
+	(*LeadZones)(nil),          // 41: port67.raftlog.v1.LeadZones
+	(*NoteRecords)(nil),        // 42: port67.raftlog.v1.NoteRecords
+	(*ZoneRecord)(nil),         // 43: port67.raftlog.v1.ZoneRecord
+	(*ZoneTrouble)(nil),        // 44: port67.raftlog.v1.ZoneTrouble
+	(*PutZoneKey)(nil),         // 45: port67.raftlog.v1.PutZoneKey
+	(*DeleteZoneKey)(nil),      // 46: port67.raftlog.v1.DeleteZoneKey
+	(*RetryNames)(nil),         // 47: port67.raftlog.v1.RetryNames
+	(*ChangeReservations)(nil), // 48: port67.raftlog.v1.ChangeReservations
+	(*ReservationChange)(nil),  // 49: port67.raftlog.v1.ReservationChange
+	(*NoteSource)(nil),         // 50: port67.raftlog.v1.NoteSource
+	(*PauseSource)(nil),        // 51: port67.raftlog.v1.PauseSource
+	(*PutSourceKey)(nil),       // 52: port67.raftlog.v1.PutSourceKey
+	(*NoteSync)(nil),           // 53: port67.raftlog.v1.NoteSync
+	(*NoteReceivers)(nil),      // 54: port67.raftlog.v1.NoteReceivers
+	(*Receiver)(nil),           // 55: port67.raftlog.v1.Receiver
+	(*Alarm)(nil),              // 56: port67.raftlog.v1.Alarm
+	(*PutReceiverKey)(nil),     // 57: port67.raftlog.v1.PutReceiverKey
+	(*DeleteReceiverKey)(nil),  // 58: port67.raftlog.v1.DeleteReceiverKey
+	(*ResumeReceiver)(nil),     // 59: port67.raftlog.v1.ResumeReceiver
+	(*Joint)(nil),              // 60: port67.raftlog.v1.Joint
+	(*Node)(nil),               // 61: port67.raftlog.v1.Node
+	(*Result)(nil),             // 62: port67.raftlog.v1.Result
+	(*ReservationResult)(nil),  // 63: port67.raftlog.v1.ReservationResult
+	(*Lease)(nil),              // 64: port67.raftlog.v1.Lease
 }
 var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	1,  // 0: port67.raftlog.v1.Entry.commands:type_name -> port67.raftlog.v1.Command
@@ -5860,73 +5971,74 @@ var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	7,  // 5: port67.raftlog.v1.Command.decline:type_name -> port67.raftlog.v1.Decline
 	9,  // 6: port67.raftlog.v1.Command.tick:type_name -> port67.raftlog.v1.Tick
 	10, // 7: port67.raftlog.v1.Command.set_config:type_name -> port67.raftlog.v1.SetConfig
-	12, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
-	13, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
-	15, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
-	16, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
-	22, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
-	23, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
-	24, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
-	25, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
-	29, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
-	30, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
-	31, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
-	32, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
-	33, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
-	26, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
-	14, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
-	52, // 23: port67.raftlog.v1.Command.note_sync:type_name -> port67.raftlog.v1.NoteSync
+	13, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
+	14, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
+	16, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
+	17, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
+	23, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
+	24, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
+	25, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
+	26, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
+	30, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
+	31, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
+	32, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
+	33, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
+	34, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
+	27, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
+	15, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
+	53, // 23: port67.raftlog.v1.Command.note_sync:type_name -> port67.raftlog.v1.NoteSync
 	8,  // 24: port67.raftlog.v1.Command.conflict:type_name -> port67.raftlog.v1.Conflict
-	17, // 25: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
-	34, // 26: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
-	36, // 27: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
-	37, // 28: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
-	38, // 29: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
-	39, // 30: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
-	59, // 31: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
-	40, // 32: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
-	41, // 33: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
-	44, // 34: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
-	45, // 35: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
-	46, // 36: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
-	47, // 37: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
-	53, // 38: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
-	56, // 39: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
-	57, // 40: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
-	58, // 41: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
-	27, // 42: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
-	28, // 43: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
-	18, // 44: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
-	19, // 45: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
-	21, // 46: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
-	20, // 47: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
-	49, // 48: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
-	50, // 49: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
-	51, // 50: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
-	11, // 51: port67.raftlog.v1.Command.note_file:type_name -> port67.raftlog.v1.NoteFile
-	2,  // 52: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
-	2,  // 53: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
-	2,  // 54: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
-	60, // 55: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
-	60, // 56: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
-	60, // 57: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
-	60, // 58: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
-	35, // 59: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
-	1,  // 60: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
-	42, // 61: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
-	43, // 62: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
-	48, // 63: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
-	54, // 64: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
-	55, // 65: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
-	1,  // 66: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
-	63, // 67: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
-	61, // 68: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
-	62, // 69: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	18, // 25: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
+	35, // 26: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
+	37, // 27: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
+	38, // 28: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
+	39, // 29: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
+	40, // 30: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
+	60, // 31: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
+	41, // 32: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
+	42, // 33: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
+	45, // 34: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
+	46, // 35: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
+	47, // 36: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
+	48, // 37: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
+	54, // 38: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
+	57, // 39: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
+	58, // 40: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
+	59, // 41: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
+	28, // 42: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
+	29, // 43: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
+	19, // 44: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
+	20, // 45: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
+	22, // 46: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
+	21, // 47: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
+	12, // 48: port67.raftlog.v1.Command.set_ticket:type_name -> port67.raftlog.v1.SetTicket
+	50, // 49: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
+	51, // 50: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
+	52, // 51: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
+	11, // 52: port67.raftlog.v1.Command.note_file:type_name -> port67.raftlog.v1.NoteFile
+	2,  // 53: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
+	2,  // 54: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
+	2,  // 55: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
+	61, // 56: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
+	61, // 57: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
+	61, // 58: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
+	61, // 59: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
+	36, // 60: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
+	1,  // 61: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
+	43, // 62: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
+	44, // 63: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
+	49, // 64: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
+	55, // 65: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
+	56, // 66: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
+	1,  // 67: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
+	64, // 68: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
+	62, // 69: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
+	63, // 70: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
+	71, // [71:71] is the sub-list for method output_type
+	71, // [71:71] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_raftlog_v1_raftlog_proto_init() }
@@ -5982,6 +6094,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 		(*Command_ForgetOldMembers)(nil),
 		(*Command_EndWaits)(nil),
 		(*Command_ConfirmRestore)(nil),
+		(*Command_SetTicket)(nil),
 		(*Command_NoteSource)(nil),
 		(*Command_PauseSource)(nil),
 		(*Command_PutSourceKey)(nil),
@@ -5994,7 +6107,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftlog_v1_raftlog_proto_rawDesc), len(file_raftlog_v1_raftlog_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
