@@ -266,7 +266,7 @@ packages-test:
 
 packages-ci:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \
-		nftables iproute2 systemd chromium procps prometheus jq
+		nftables iproute2 systemd chromium procps prometheus jq dnsmasq-base isc-dhcp-server kea-dhcp4-server kea-dhcp6-server
 	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm
 
 packages-verify:

@@ -28,8 +28,42 @@ func Patience(silence bool) time.Duration {
 type Tap struct {
 	MAC       [6]byte // the interface's address, which relay agents also use
 	ServerMAC [6]byte
-	eth0      int
-	raw       *os.File
+	// Idle, if set, reports whether the server has nothing to do. Await then recognizes silence within
+	// milliseconds.
+	Idle func() bool
+	eth0 int
+	raw  *os.File
+}
+
+// Await returns the next value of came, or the zero value if the server at t stays silent. silence means that
+// no reply is expected.
+func Await[T any](t *Tap, came <-chan T, silence bool) (none T) {
+	timeout := time.After(Patience(silence))
+	var looks <-chan time.Time
+	if t.Idle != nil {
+		ticker := time.NewTicker(2 * time.Millisecond)
+		defer ticker.Stop()
+		looks = ticker.C
+		timeout = time.After(10 * time.Second)
+	}
+	enough := 150
+	if silence {
+		enough = 4
+	}
+	for idle := 0; idle < enough || len(came) > 0; {
+		select {
+		case v := <-came:
+			return v
+		case <-timeout:
+			return none
+		case <-looks:
+			idle++
+			if !t.Idle() {
+				idle = 0
+			}
+		}
+	}
+	return none
 }
 
 // OpenTap opens a socket on eth0 of end, towards the server on eth0 of at.

@@ -85,7 +85,7 @@ func (w *Wire) Hear(d *Draft, _ *Memory, silence bool) (*Reply, error) {
 	if err := w.send(d, d.frame(src, dst)); err != nil {
 		return nil, err
 	}
-	return await(came, silence), nil
+	return Await(w.Tap, came, silence), nil
 }
 
 // HearRARP implements Subject.
@@ -102,17 +102,7 @@ func (w *Wire) HearRARP(d *RARPDraft, silence bool) (*Reply, error) {
 	if err := w.Send(d.frame()); err != nil {
 		return nil, err
 	}
-	return await(came, silence), nil
-}
-
-// await returns the next reply, or nil after a timeout. silence means that no reply is expected.
-func await(came <-chan *Reply, silence bool) *Reply {
-	select {
-	case r := <-came:
-		return r
-	case <-time.After(Patience(silence)):
-		return nil
-	}
+	return Await(w.Tap, came, silence), nil
 }
 
 // send sends the frame of d on the link.

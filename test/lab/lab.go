@@ -388,6 +388,9 @@ func (h *Host) StartBackground(name string, args ...string) (*Background, error)
 // Output returns the command's output so far.
 func (b *Background) Output() string { return b.out.String() }
 
+// PID returns the ID of the command's process.
+func (b *Background) PID() int { return b.cmd.Process.Pid }
+
 // Signal sends a signal to the command.
 func (b *Background) Signal(s syscall.Signal) error { return b.cmd.Process.Signal(s) }
 

@@ -17,6 +17,11 @@ const (
 	DHCP   Kind = ""       // DISCOVER, then REQUEST if there is an offer
 	Inform Kind = "inform" // from the address in Client.Has
 	BOOTP  Kind = "bootp"
+
+	Address6 Kind = "address6" // SOLICIT with an IA_NA, then REQUEST if there is an offer
+	Prefix6  Kind = "prefix6"  // the same with an IA_PD
+	Both6    Kind = "both6"    // the same with both
+	Inform6  Kind = "inform6"  // INFORMATION-REQUEST
 )
 
 // Client is a simulated client of both servers. Empty fields are not sent.
@@ -38,6 +43,33 @@ type Client struct {
 	Asks []byte
 	// Options holds additional options, in message order.
 	Options []conformance.Option
+
+	// A DHCPv6 client uses the fields above as follows. ClientID is the DUID, by default a DUID-LL. Relay is
+	// the link address of a relay agent, which adds option 79. Vendor is option 16, User is option 15, and
+	// Firmware is option 61.
+
+	Enterprise    uint32   // of Vendor
+	Asks6         []uint16 // option 6, with the same rules as Asks
+	Options6      []Option6
+	RelayOptions6 []Option6 // added by the relay agent
+}
+
+// Option6 is a DHCPv6 option.
+type Option6 struct {
+	Code uint16
+	Data string
+}
+
+func (c *Client) isIPv6() bool {
+	return slices.Contains([]Kind{Address6, Prefix6, Both6, Inform6}, c.Kind)
+}
+
+// hardware returns the hardware address of the n-th client.
+func (c *Client) hardware(n int) [6]byte {
+	if mac, err := net.ParseMAC(c.Hardware); err == nil && len(mac) == 6 {
+		return [6]byte(mac)
+	}
+	return [6]byte{2, 0x67, 0xfc, 0, byte(n >> 8), byte(n)}
 }
 
 // The options and message types that this package uses.
@@ -62,11 +94,7 @@ func everything() []byte {
 
 // draft builds a message from the n-th client to the given server.
 func (c *Client) draft(n int, kind byte, server netip.Addr) *conformance.Draft {
-	hardware := [6]byte{2, 0x67, 0xfc, 0, byte(n >> 8), byte(n)}
-	if mac, err := net.ParseMAC(c.Hardware); err == nil && len(mac) == 6 {
-		hardware = [6]byte(mac)
-	}
-	d := conformance.NewDraft(kind, hardware)
+	d := conformance.NewDraft(kind, c.hardware(n))
 	d.XID = 0x68<<24 | uint32(kind)<<16 | uint32(n)
 	copy(d.File[:], c.File)
 	if c.Has != "" {

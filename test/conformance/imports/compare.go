@@ -14,10 +14,11 @@ import (
 // Difference is a difference between the replies of two servers to one client.
 type Difference struct {
 	Client *Client
-	What   string // answer, address, next-server, server-name, boot-file, option 3
+	What   string // answer, address, next-server, server-name, boot-file, option 3, pool; see also values6
 	Theirs string // empty if the reply does not have the value
 	Ours   string
 	Kind   byte // the message type of the reply
+	Boots  bool // their reply names a boot file
 }
 
 // Title returns the text that Known matches.
@@ -51,6 +52,7 @@ func (c *Client) differences(theirs, ours *conformance.Reply) []Difference {
 	}
 	for i := range out {
 		out[i].Kind = ours.Kind()
+		out[i].Boots = field(theirs, 108, 128, 1) != "" || theirs.Get(67) != nil
 	}
 	return out
 }

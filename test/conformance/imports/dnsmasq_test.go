@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"testing"
 
-	"port67/ops/importer"
 	"port67/ops/importer/dnsmasq"
 	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
@@ -16,15 +15,16 @@ import (
 // Dnsmasq returns the Server for dnsmasq.
 func Dnsmasq() *Server {
 	return &Server{
-		Name: "dnsmasq", File: "dnsmasq.conf", Ready: "DHCP, ", Package: "dnsmasq-base",
+		Name: "dnsmasq", File: "dnsmasq.conf", Ready: "started, version", Package: "dnsmasq-base",
 		Command: []string{
 			"dnsmasq", "--no-daemon", "--log-facility=-", "--conf-file=dnsmasq.conf", "--dhcp-leasefile=leases",
 			"--user=root", "--pid-file=", "--no-ping", "--no-resolv", "--no-hosts",
 		},
-		Import: func(name string, src []byte, open importer.Open) (*kea.Imported, error) {
-			from := dnsmasq.Sources{Open: open, Addrs: []string{"10.67.0.2/16"}}
+		Import: func(name string, src []byte, files Files) (*kea.Imported, error) {
+			from := dnsmasq.Sources{Open: files.Open, List: files.List, Addrs: []string{"10.67.0.2/16", server6 + "/64"}}
 			return dnsmasq.Import(name, src, from, classify.Accept)
 		},
+		Without: withoutLines,
 		Usual: []Usual{
 			{"dnsmasq terminates file names in options with a NUL, contrary to RFC 2132 §9", func(d *Difference) bool {
 				text, err := strconv.Unquote(d.Ours)
@@ -38,6 +38,9 @@ func Dnsmasq() *Server {
 			}},
 			{"a client without a request list gets only the essential options", func(d *Difference) bool {
 				return d.Client.Asks != nil && len(d.Client.Asks) == 0 && d.Ours == ""
+			}},
+			{"dnsmasq names itself as the boot server even without a boot file", func(d *Difference) bool {
+				return d.What == "next-server" && !d.Boots && d.Theirs == "10.67.0.2" && d.Ours == "0.0.0.0"
 			}},
 			{"dnsmasq echoes the vendor class", func(d *Difference) bool {
 				return d.What == "option 60" && d.Ours == ""

@@ -19,11 +19,53 @@ type Server struct {
 	Package string // its Debian package
 	// Command starts the server in the foreground, in the folder with its configuration.
 	Command []string
+	// Command6 replaces Command for a case with DHCPv6 clients. It is nil if Command serves both protocols.
+	Command6 []string
 	// Prepare adapts the configuration for a fast test. It is nil if no change is needed.
 	Prepare func(text string) string
-	Import  func(name string, src []byte, open importer.Open) (*kea.Imported, error)
+	Import  func(name string, src []byte, files Files) (*kea.Imported, error)
 	// Usual lists the intended differences that occur with any configuration.
 	Usual []Usual
+	// Without returns a file without the statements that begin at these offsets. Judge needs it.
+	Without func(text string, offsets []int) string
+	// Explains, if set, reports whether an entry of the report announces exactly this difference. It is for
+	// statements that Without cannot remove.
+	Explains func(e importer.Entry, d *Difference) bool
+}
+
+// usual returns the reason for an intended difference, or "".
+func (s *Server) usual(d *Difference) string {
+	for _, u := range s.Usual {
+		if u.Fits(d) {
+			return u.Why
+		}
+	}
+	return ""
+}
+
+// Files holds the texts of files, by their relative paths.
+type Files map[string]string
+
+// Open implements importer.Open.
+func (f Files) Open(name string) ([]byte, error) {
+	if text, ok := f[filepath.Clean(name)]; ok {
+		return []byte(text), nil
+	}
+	return nil, os.ErrNotExist
+}
+
+// List returns the names of the files in a folder.
+func (f Files) List(dir string) ([]string, error) {
+	var names []string
+	for name := range f {
+		if filepath.Dir(name) == filepath.Clean(dir) {
+			names = append(names, filepath.Base(name))
+		}
+	}
+	if names == nil {
+		return nil, os.ErrNotExist
+	}
+	return names, nil
 }
 
 // Usual is an intended difference, with its reason.
@@ -39,12 +81,16 @@ func ISC() *Server {
 		Command: []string{
 			"env", "RES_OPTIONS=timeout:1 attempts:1", "dhcpd", "-4", "-f", "-d", "--no-pid", "-cf", "dhcpd.conf",
 			"-lf", "leases", "eth0"},
+		Command6: []string{
+			"env", "RES_OPTIONS=timeout:1 attempts:1", "dhcpd", "-6", "-f", "-d", "--no-pid", "-cf", "dhcpd.conf",
+			"-lf", "leases", "eth0"},
+		Without: withoutStatements,
 		// Insert on the first line, so that the line numbers do not change.
 		Prepare: func(text string) string {
 			return "ping-check off; " + pings.ReplaceAllString(places.ReplaceAllString(text, ""), "ping-check off")
 		},
-		Import: func(name string, src []byte, open importer.Open) (*kea.Imported, error) {
-			return isc.Import(name, src, open, classify.Accept)
+		Import: func(name string, src []byte, files Files) (*kea.Imported, error) {
+			return isc.Import(name, src, files.Open, classify.Accept)
 		},
 		Usual: usualISC(),
 	}
@@ -57,13 +103,16 @@ var (
 	places = regexp.MustCompile(`(?m)^\s*(lease-file-name|pid-file-name|interface)\s[^;\n]*;`)
 )
 
-// Kea returns the Server for kea-dhcp4.
+// Kea returns the Server for kea-dhcp4 and kea-dhcp6. To receive relayed DHCPv6 messages, a file must list the
+// interfaces "eth0" and "eth0/2001:db8:67::2".
 func Kea() *Server {
 	return &Server{
-		Name: "Kea", File: "kea-dhcp4.conf", Ready: "DHCP4_STARTED", Package: "kea-dhcp4-server",
-		Command: []string{"env", "KEA_PIDFILE_DIR=.", "KEA_LOCKFILE_DIR=.", "kea-dhcp4", "-c", "kea-dhcp4.conf"},
-		Import: func(name string, src []byte, open importer.Open) (*kea.Imported, error) {
-			return kea.Import(name, src, open, classify.Accept)
+		Name: "Kea", File: "kea.conf", Ready: "_STARTED Kea DHCPv", Package: "kea-dhcp4-server",
+		Command:  []string{"env", "KEA_PIDFILE_DIR=.", "KEA_LOCKFILE_DIR=.", "kea-dhcp4", "-c", "kea.conf"},
+		Command6: []string{"env", "KEA_PIDFILE_DIR=.", "KEA_LOCKFILE_DIR=.", "kea-dhcp6", "-c", "kea.conf"},
+		Without:  withoutMembers,
+		Import: func(name string, src []byte, files Files) (*kea.Imported, error) {
+			return kea.Import(name, src, files.Open, classify.Accept)
 		},
 	}
 }

@@ -46,6 +46,9 @@ func NewCore() (Subject, error) {
 	return s, err
 }
 
+// NewNode is like NewCore, but with configuration c. Its method Server returns nil.
+func NewNode(c *config.Config) (Subject, error) { return newCore(c) }
+
 // newCore is like NewCore, but with configuration c. It does not ask for the server's DUID, because the
 // server may not serve its own link.
 func newCore(c *config.Config) (*core, error) {

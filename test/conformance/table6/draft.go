@@ -39,7 +39,7 @@ func (m *Memory) draft(kind dhcpv6.MessageType) *Draft {
 	out.AddOption(dhcpv6.OptElapsedTime(0))
 	return &Draft{
 		Message: out, Whole: out, Hardware: m.Hardware,
-		Src: netip.AddrPortFrom(linkLocal(m.Hardware), clientPort), Dst: servers,
+		Src: netip.AddrPortFrom(LinkLocal(m.Hardware), clientPort), Dst: servers,
 	}
 }
 
@@ -52,8 +52,8 @@ func (d *Draft) payload() []byte {
 	return b
 }
 
-// linkLocal returns the link-local address that is derived from a hardware address (RFC 4291, appendix A).
-func linkLocal(hw [6]byte) netip.Addr {
+// LinkLocal returns the link-local address that is derived from a hardware address (RFC 4291, appendix A).
+func LinkLocal(hw [6]byte) netip.Addr {
 	return netip.AddrFrom16([16]byte{0: 0xfe, 1: 0x80, 8: hw[0] ^ 2, 9: hw[1], 10: hw[2], 11: 0xff, 12: 0xfe,
 		13: hw[3], 14: hw[4], 15: hw[5]})
 }

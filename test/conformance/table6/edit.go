@@ -221,7 +221,7 @@ func byItself(options ...dhcpv6.Option) Edit {
 func card(hw ...byte) Edit {
 	return func(d *Draft, _ *Memory) {
 		d.Hardware = [6]byte(hw)
-		d.Src = netip.AddrPortFrom(linkLocal(d.Hardware), clientPort)
+		d.Src = netip.AddrPortFrom(LinkLocal(d.Hardware), clientPort)
 	}
 }
 

@@ -34,17 +34,24 @@ type parseResult struct {
 	err   error
 }
 
-// NewWire opens the clients' end on eth0 of end, towards the server on eth0 of at, and waits until the server
-// answers. ours means that the server is Port67.
-func NewWire(ctx context.Context, end, at *lab.Host, ours bool) (*Wire, error) {
+// OpenWire opens the clients' end on eth0 of end, towards another server than Port67 on eth0 of at.
+func OpenWire(end, at *lab.Host) (*Wire, error) {
 	tap, err := conformance.OpenTap(end, at)
 	if err != nil {
 		return nil, err
 	}
-	w := &Wire{
-		Tap: tap, ours: ours, waiting: map[dhcpv6.TransactionID]chan parseResult{}, homes: map[netip.Addr][6]byte{},
-	}
+	w := &Wire{Tap: tap, waiting: map[dhcpv6.TransactionID]chan parseResult{}, homes: map[netip.Addr][6]byte{}}
 	go w.Frames(w.sort)
+	return w, nil
+}
+
+// NewWire is like OpenWire, but waits until the server answers. ours means that the server is Port67.
+func NewWire(ctx context.Context, end, at *lab.Host, ours bool) (*Wire, error) {
+	w, err := OpenWire(end, at)
+	if err != nil {
+		return nil, err
+	}
+	w.ours = ours
 	if err = w.Attract(ctx, at, relayAddr); err == nil {
 		err = lab.Poll(ctx, "a REPLY", 30*time.Second, func(context.Context) (err error) {
 			w.id, err = whoAreYou(w)
@@ -95,12 +102,8 @@ func (w *Wire) Hear(d *Draft, silence bool) (*Reply, error) {
 	if err := w.write(src, dst, ip, udp, gopacket.Payload(d.payload())); err != nil {
 		return nil, err
 	}
-	select {
-	case h := <-came:
-		return h.reply, h.err
-	case <-time.After(conformance.Patience(silence)):
-		return nil, nil
-	}
+	h := conformance.Await(w.Tap, came, silence)
+	return h.reply, h.err
 }
 
 // header returns the IPv6 header of a packet.
