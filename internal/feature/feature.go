@@ -213,4 +213,6 @@ const (
 	VendorClasses = 11
 	// SyncResults stores the result of the last run of dhcpctl sync.
 	SyncResults = 11
+	// VendorSubOptions lets a level inherit the sub-options of DHCPv6 option 17 that it does not set itself.
+	VendorSubOptions = 11
 )

@@ -26,6 +26,7 @@
 //	class.go byclass.go period.go   restrictions by class and by time
 //	about.go keaid.go               names, notes and Kea's subnet IDs
 //	option.go options6.go           DHCPv4 and DHCPv6 options
+//	joinednames.go                  several domain names that are written as one
 //	bootp.go relay.go serverid.go   BOOTP clients; relay agents; shared server identifiers
 //	template.go label.go boot.go    placeholders; labels as classes; boot scripts and next-server: node
 //	script.go                       a boot script as one machine gets it

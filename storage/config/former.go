@@ -1,9 +1,12 @@
 package config
 
 import (
+	"encoding/binary"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
+	"port67/storage/option6"
 )
 
 // This file holds what a configuration needs in a cluster at a lower feature level.
@@ -58,4 +61,37 @@ func formerGUID(k lease.Key) string {
 		return ""
 	}
 	return guid
+}
+
+// UninheritedAt returns the values of option 17 that would inherit sub-options from an enclosing level, but
+// do not in a cluster at that feature level.
+func (c *Config) UninheritedAt(level uint32) []Problem {
+	if level >= feature.VendorSubOptions {
+		return nil
+	}
+	v := c.linkValidator()
+	v.eachLevel(func(path string, s *Settings, around []*Settings) {
+		own := s.vendorOptions6()
+		for _, outer := range around {
+			for _, lost := range option6.OtherSubOptions(outer.vendorOptions6(), own) {
+				if len(lost) < 4 || len(option6.OtherEnterprises([][]byte{lost}, own)) > 0 {
+					continue
+				}
+				v.problem(path+".options6.vendor-opts", "below feature level %d, these clients do not get the "+
+					"sub-options of enterprise %d that an enclosing level sets: run dhcpctl cluster upgrade finalize "+
+					"first, or repeat the sub-options at this level", feature.VendorSubOptions,
+					binary.BigEndian.Uint32(lost))
+				return
+			}
+		}
+	})
+	return v.problems
+}
+
+// vendorOptions6 returns the values of option 17 that all clients of s get, one for each enterprise.
+func (s *Settings) vendorOptions6() [][]byte {
+	if i, found := slices.BinarySearchFunc(s.Options6, optionVendor6, byCode6); found {
+		return s.Options6[i].Data
+	}
+	return nil
 }

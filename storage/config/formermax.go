@@ -13,10 +13,12 @@ import (
 
 // defaultsAt is defaultSettings for a cluster at that feature level.
 func defaultsAt(level uint32) *Effective {
+	e := defaultSettings()
 	if level < feature.DefaultAsMax {
-		return formerDefaults()
+		e = formerDefaults()
 	}
-	return defaultSettings()
+	e.wholeEnterprises = level < feature.VendorSubOptions
+	return e
 }
 
 func formerDefaults() *Effective {

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strconv"
@@ -48,6 +47,8 @@ type EffectiveOptions6 struct {
 	AlwaysSend, NeverSend []uint16
 
 	guarded []compiledOption6 // as in Effective
+	// wholeEnterprises is as in Effective.
+	wholeEnterprises bool
 }
 
 // compiledOption6 is an option with its guard.
@@ -87,8 +88,9 @@ func (o *EffectiveOptions6) copied() *EffectiveOptions6 {
 }
 
 // under returns the result of applying the options of s on top of o.
-func (o *EffectiveOptions6) under(s *Settings) *EffectiveOptions6 {
+func (o *EffectiveOptions6) under(s *Settings, wholeEnterprises bool) *EffectiveOptions6 {
 	out := o.copied()
+	out.wholeEnterprises = wholeEnterprises
 	outer := out.guarded
 	out.guarded = nil
 	for _, g := range s.Guarded6 {
@@ -96,46 +98,42 @@ func (o *EffectiveOptions6) under(s *Settings) *EffectiveOptions6 {
 	}
 	for _, g := range outer {
 		if i, found := slices.BinarySearchFunc(s.Options6, g.Code, byCode6); found {
-			g.Data = g.leftBy(s.Options6[i])
+			g.Data = out.leftOf(g.Option6, s.Options6[i])
 		}
 		if len(g.Data) > 0 {
 			out.guarded = append(out.guarded, g)
 		}
 	}
-	out.Options = overlay6(out.Options, s.Options6)
+	out.overlay(s.Options6...)
 	return out
 }
 
-// leftBy returns the values of o that still apply if an inner level sets the same option: the vendor options
-// of the enterprises that inner does not have.
-func (o Option6) leftBy(inner Option6) [][]byte {
-	if o.Code != optionVendor6 {
+// leftOf returns the values of outer that still apply if an inner level sets the same option: the vendor
+// options that inner does not have.
+func (o *EffectiveOptions6) leftOf(outer, inner Option6) [][]byte {
+	switch {
+	case outer.Code != optionVendor6:
 		return nil
+	case o.wholeEnterprises:
+		return option6.OtherEnterprises(outer.Data, inner.Data)
 	}
-	return slices.DeleteFunc(slices.Clone(o.Data), func(outer []byte) bool {
-		return slices.ContainsFunc(inner.Data, func(own []byte) bool { return byEnterprise(own, outer) == 0 })
-	})
+	return option6.OtherSubOptions(outer.Data, inner.Data)
 }
 
-// byEnterprise compares two values of option 17 by their enterprise numbers.
-func byEnterprise(a, b []byte) int { return bytes.Compare(a[:min(len(a), 4)], b[:min(len(b), 4)]) }
-
-// overlay6 returns outer with the options of inner added or substituted, sorted by code. Vendor options are
-// substituted for each enterprise separately.
-func overlay6(outer, inner []Option6) []Option6 {
-	out := slices.Clone(outer)
-	for _, o := range inner {
-		if i, found := slices.BinarySearchFunc(out, o.Code, byCode6); found {
-			if left := out[i].leftBy(o); len(left) > 0 {
-				o.Data = append(left, o.Data...)
-				slices.SortStableFunc(o.Data, byEnterprise)
-			}
-			out[i] = o
-		} else {
-			out = slices.Insert(out, i, o)
+// overlay adds or substitutes the options of inner. Vendor options are merged. o must not be shared yet.
+func (o *EffectiveOptions6) overlay(inner ...Option6) {
+	o.Options = slices.Clone(o.Options)
+	for _, own := range inner {
+		i, found := slices.BinarySearchFunc(o.Options, own.Code, byCode6)
+		if !found {
+			o.Options = slices.Insert(o.Options, i, own)
+			continue
 		}
+		if left := o.leftOf(o.Options[i], own); len(left) > 0 {
+			own.Data = option6.JoinEnterprises(left, own.Data)
+		}
+		o.Options[i] = own
 	}
-	return out
 }
 
 // sending returns a copy of o in which codes are marked as always sent or never sent.
@@ -161,7 +159,7 @@ func (o *EffectiveOptions6) forClasses(classes []string) *EffectiveOptions6 {
 	out.guarded = nil
 	for _, g := range slices.Backward(o.guarded) {
 		if !g.template && g.guard.open(classes) {
-			out.Options = overlay6(out.Options, []Option6{g.Option6})
+			out.overlay(g.Option6)
 		}
 	}
 	return out

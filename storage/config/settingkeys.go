@@ -426,9 +426,10 @@ var settings = [...]Setting{
 	{
 		Key{Name: "options6", Source: "RFC 9915 §21", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options by name or code, written like `options`. See docs/options.md. In " +
-				"`vendor-opts`, a level or class replaces only the options of the enterprises that it lists."},
+				"`vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, " +
+				"it replaces all sub-options of the enterprises that it lists."},
 		structured("mapping", func(s *Settings) bool { return len(s.Options6) > 0 || len(s.Guarded6) > 0 },
-			func(e *Effective, s *Settings) { e.Options6 = e.Options6.under(s) }),
+			func(e *Effective, s *Settings) { e.Options6 = e.Options6.under(s, e.wholeEnterprises) }),
 	},
 	{
 		Key{Name: "always-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: feature.IPv6,

@@ -79,6 +79,9 @@ type Effective struct {
 	singleLease bool
 	// formerMax is true below feature.DefaultAsMax.
 	formerMax bool
+	// wholeEnterprises is true below feature.VendorSubOptions, where a level replaces all sub-options of the
+	// enterprises that it lists in option 17.
+	wholeEnterprises bool
 	// PressureMax is the longest lease time once pool usage reaches PressureAbove; 0 if there is no such
 	// limit.
 	PressureAbove       Permille

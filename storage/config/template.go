@@ -265,7 +265,7 @@ func (c *Compiled) Fill(e *Effective, classes []string, m *Machine, six bool) *E
 				continue
 			}
 			if o, ok := choose(valueOf6(g.Option6, g.template)); ok {
-				out.Options6.Options = overlay6(out.Options6.Options, []Option6{o.six})
+				out.Options6.overlay(o.six)
 			}
 		}
 	}

@@ -837,3 +837,43 @@ func (v *validator) reservationIdentifiers() {
 		}
 	}
 }
+
+// eachLevel calls look for the settings of every level, including those by class. around holds the enclosing
+// levels, and is valid only during the call. v must come from linkValidator.
+func (v *validator) eachLevel(look func(path string, s *Settings, around []*Settings)) {
+	level := func(path string, s *Settings, around []*Settings) []*Settings {
+		look(path, s, around)
+		around = append(slices.Clip(around), s)
+		for i := range s.ByClass {
+			look(element(path+".by-class", i), &s.ByClass[i].Settings, around)
+		}
+		return around
+	}
+	c := v.config
+	global := level("", &c.Settings, nil)
+	for i := range c.Classes {
+		level(element("classes", i), &c.Classes[i].Settings, global)
+	}
+	for i := range c.Reservations {
+		level(element("reservations", i), &c.Reservations[i].Settings, global)
+	}
+	networks := make([][]*Settings, len(c.SharedNetworks))
+	for i := range c.SharedNetworks {
+		networks[i] = level(element("shared-networks", i), &c.SharedNetworks[i].Settings, global)
+	}
+	for i := range c.Subnets {
+		s := &c.Subnets[i]
+		path := element("subnets", i)
+		around := global
+		if n, ok := v.networkOf[s.Prefix]; ok {
+			around = networks[n]
+		}
+		around = level(path, &s.Settings, around)
+		for j := range s.Pools {
+			level(element(path+".pools", j), &s.Pools[j].Settings, around)
+		}
+		for j := range s.Reservations {
+			level(element(path+".reservations", j), &s.Reservations[j].Settings, around)
+		}
+	}
+}

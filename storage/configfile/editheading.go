@@ -81,6 +81,9 @@ func parseHeading(line string) (Origin, bool) {
 	return of, true
 }
 
+// SyncedBegins is the start of the texts that dhcpctl sync writes.
+const SyncedBegins = "# Made by dhcpctl sync "
+
 // ImportedBegins is the start of texts that were converted from another server's configuration. Such a text
 // can only be based on a revision from the same import.
 const ImportedBegins = "# Made by dhcpctl import "

@@ -7,10 +7,16 @@ import (
 	"strings"
 )
 
+// ErrSeveralNames is the error for a domain name that contains white space.
+var ErrSeveralNames = errors.New("write one name, or a list in brackets if the option accepts several names")
+
 // appendDomain encodes a domain name as labels up to the root (RFC 1035 §3.1). A trailing dot is ignored,
 // because every name is absolute on the wire.
 func appendDomain(b []byte, s string) ([]byte, error) {
 	name := strings.TrimSuffix(s, ".")
+	if strings.ContainsAny(name, " \t\n") {
+		return nil, fmt.Errorf("%q is not a domain name, because it contains white space: %w", s, ErrSeveralNames)
+	}
 	if len(name) == 0 || len(name) > 253 {
 		return nil, fmt.Errorf("%q is not a domain name: it must have 1 to 253 octets", s)
 	}
@@ -62,10 +68,10 @@ func appendHost(b []byte, s string) ([]byte, error) {
 		return append(append(b, hostAddresses), a.AsSlice()...), nil
 	}
 	b, err := appendDomain(append(b, hostNames), s)
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrSeveralNames) {
 		return nil, fmt.Errorf("%q is neither an IPv4 address nor a domain name", s)
 	}
-	return b, nil
+	return b, err
 }
 
 func cutHost(b []byte) (string, []byte, error) {

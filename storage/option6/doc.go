@@ -3,6 +3,7 @@
 // option provides the field types.
 //
 // registry.go is the single table from which code, files and documents are derived. Then read option6.go.
+// vendor.go merges the vendor options of two levels.
 //
 // This package is pure.
 package option6

@@ -26,7 +26,7 @@ import (
 const syncFolderDefault = "/var/lib/port67-sync"
 
 // syncedBegins is the start of the texts that sync writes.
-const syncedBegins = "# Made by dhcpctl sync "
+const syncedBegins = configfile.SyncedBegins
 
 // SyncNoun returns the commands that follow the files of a provisioning system.
 func SyncNoun(inv *invocation.Invocation) *cobra.Command {

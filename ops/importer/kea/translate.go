@@ -62,7 +62,6 @@ func (t *translator) root(file, obj *node) {
 			"known prefix: add subnets: [{prefix: …}] for each link")
 	}
 	if !t.classesFirst {
-		t.inheritVendorOptions()
 		t.demoteClassOptions()
 		t.flattenSuboptions()
 		t.ipv6Only()

@@ -23,7 +23,7 @@ classes:
 	}
 	for _, edit := range [][2]string{{"name: rack", "name: row"}, {"name: first", "name: other"}, {"hops", "hop"}} {
 		next := []byte(strings.Replace(text, edit[0], edit[1], 1))
-		_, got := configfile.Decode("dhcp.yaml", next, acceptAfter(old))
+		_, got := configfile.Decode("dhcp.yaml", next, AcceptAfter(old))
 		_, want := configfile.Decode("dhcp.yaml", next, classify.Accept)
 		if len(want) == 0 || !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: got %v, want %v", edit, got, want)

@@ -325,7 +325,7 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 	if last := s.compared.Swap(nil); last != nil && last.text == req.GetSource() {
 		next, err = last.parsed, ReserveText(ctx, last.text, ToApply-1)
 	} else {
-		next, err = decodeSource(ctx, req.GetName(), req.GetSource(), classify.Accept, ToApply)
+		next, err = decodeSource(ctx, req.GetName(), req.GetSource(), AcceptAfter(s.activeConfig()), ToApply)
 	}
 	if err != nil {
 		return nil, err
@@ -333,6 +333,9 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 	revision, unchanged, err := Set(ctx, s.Backend, req.ExpectedRevision, req.GetComment(),
 		req.GetValidateOnly(),
 		func(now *State) (Next, error) {
+			if err := checkKeaInheritance(now, &next); err != nil {
+				return next, err
+			}
 			now.fillMaximums(next.Config)
 			next, err := withStoredPaths(now, next)
 			if err != nil {
@@ -426,7 +429,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	if r := req.GetRollbackRevision(); r != 0 {
 		_, next, err = earlier(parsing, &now, r, ToCompare)
 	} else {
-		next, err = decodeSource(parsing, req.GetName(), req.GetSource(), acceptAfter(now.Config), ToCompare)
+		next, err = decodeSource(parsing, req.GetName(), req.GetSource(), AcceptAfter(now.Config), ToCompare)
 	}
 	if err != nil {
 		return nil, err

@@ -44,10 +44,10 @@ func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.Dif
 	}
 	out = slices.Concat(out, endedRARP(old, next), redefinedOptions(old, next, plan.records),
 		s.refusedValues(old, plan), excludedReservations(old, plan.next), gainedLengths(plan.old, plan.next))
-	found := next.WarningsExcept(withheld)
+	found := append(next.WarningsExcept(withheld), next.UninheritedAt(plan.level)...)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
-		for _, p := range old.WarningsExcept(withheld) {
+		for _, p := range append(old.WarningsExcept(withheld), old.UninheritedAt(plan.level)...) {
 			before[p.Text] = true
 		}
 		found = slices.DeleteFunc(found, func(p config.Problem) bool { return before[p.Text] })

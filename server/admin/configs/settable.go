@@ -126,7 +126,9 @@ func ParseOptions(field string, c *config.Config, subnet netip.Prefix, options [
 		}
 		source = fmt.Appendf(source, "  %s: %s\n", o.GetName(), value)
 	}
-	parsed, problems := configfile.Decode("", source)
+	parsed, problems := configfile.Decode("", source, func(given *config.Config) []config.Problem {
+		return given.JoinedNames(nil)
+	})
 	switch {
 	case len(problems) > 0:
 		_, name, _ := strings.Cut(problems[0].Path, ".")

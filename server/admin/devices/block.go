@@ -16,7 +16,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
-	"port67/server/dhcp/classify"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
@@ -159,7 +158,7 @@ func checkDraft(old *config.Config, source string, edited bool, b *block, test s
 	if !edited {
 		return byHand
 	}
-	c, problems := configfile.Decode("config", []byte(source), classify.Accept)
+	c, problems := configfile.Decode("config", []byte(source), configs.AcceptAfter(old))
 	if len(problems) > 0 {
 		return api.ErrState("STATE", b.class, fmt.Sprintf("after this change of the class %s, the configuration "+
 			"would be invalid: %s: %s", b.class, problems[0].Path, problems[0].Text))

@@ -19,7 +19,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
-	"port67/server/dhcp/classify"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
@@ -304,7 +303,7 @@ func (d *subnetDraft) checked(ctx context.Context) (*adminv1.DraftSubnetResponse
 		return nil, err
 	}
 	subnet := &config.Step{Kind: config.StepSubnet, Name: d.prefix.String()}
-	c, problems := configfile.Decode("config", []byte(d.source), classify.Accept)
+	c, problems := configfile.Decode("config", []byte(d.source), configs.AcceptAfter(d.now.Config))
 	if len(problems) > 0 {
 		return nil, d.errFields(problems)
 	}

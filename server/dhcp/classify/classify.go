@@ -148,9 +148,11 @@ func Check(c *config.Config) []config.Problem {
 }
 
 // Accept returns all problems of a configuration that Validate does not find: expressions that do not
-// compile, and contradictions. Every program that reads a user's configuration passes Accept to the file
-// decoder, so that all programs accept the same files.
-func Accept(c *config.Config) []config.Problem { return append(Check(c), c.Contradictions()...) }
+// compile, contradictions, and names that are really lists. Every program that reads a user's configuration
+// passes Accept to the file decoder, so that all programs accept the same files.
+func Accept(c *config.Config) []config.Problem {
+	return slices.Concat(Check(c), c.Contradictions(), c.JoinedNames(nil))
+}
 
 // compile compiles the classes of c into s and returns their problems.
 func (s *Set) compile(c *config.Config) (*compiler, []config.Problem) {
