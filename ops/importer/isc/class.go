@@ -117,7 +117,7 @@ func (t *translator) rule(c *scope) (r rule, ok bool) {
 // unbarred reports the statements that refuse clients who cannot be identified here.
 func (t *translator) unbarred(list []*statement) {
 	for _, p := range list {
-		if nameOf(p) == "allow booting" && p.key() != "allow" {
+		if nameOf(p) == "allow booting" && p.key() != "allow" && !t.ipv6 {
 			t.omit(p, "clients that dhcpd refuses get an answer, because their class cannot be converted",
 				"write a class with ignore: on by hand")
 		}

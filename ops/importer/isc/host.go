@@ -1,6 +1,7 @@
 package isc
 
 import (
+	"cmp"
 	"math"
 	"net/netip"
 	"slices"
@@ -69,10 +70,39 @@ func (t *translator) reserve(outside times) {
 		}
 		switch {
 		case k == nil:
+			t.reportHiddenPools(h)
 			t.global(h, ranked(t.reservation(h, t.elsewhere(h), nil, nil, outside), uint64(i)))
 		case t.knownElsewhere(links):
 			t.global(h, ranked(t.identity(h), math.MaxUint32))
 		}
+	}
+}
+
+// reportHiddenPools reports the settings of pools that a host without an address does not get, because its
+// reservation has the settings of the subnet in which the host is declared.
+func (t *translator) reportHiddenPools(h *scope) {
+	in := h.around()
+	if k := h.last("allow booting"); k != nil && k.key() != "allow" {
+		return
+	}
+	if t.everywhere(in) || t.hidesPools[in] {
+		return
+	}
+	t.hidesPools[in] = true
+	inherited := make(map[string]bool)
+	for s := in; !t.everywhere(s); s = s.parent {
+		walk(s.own, func(k *statement) { inherited[nameOf(k)] = !k.whole && nameOf(k) != "" })
+	}
+	for _, r := range t.spans {
+		if !r.in.is("pool") || !r.in.within(in) {
+			continue
+		}
+		walk(r.in.parameters(), func(k *statement) {
+			if inherited[nameOf(k)] {
+				t.omit(k, "hosts without a fixed address get the value of the subnet in which they are declared",
+					"move these host declarations out of the subnet")
+			}
+		})
 	}
 }
 
@@ -147,7 +177,7 @@ func (t *translator) reservation(h *scope, list []*statement, n *subnet, address
 		l.outer = n.scope
 	}
 	var rest, names []*statement
-	var booting *statement
+	var booting, fqdn *statement
 	for _, p := range t.withResults(t.computedAround(l.outer), list, h.facts(address)) {
 		switch {
 		case p.key() == "fixed-address", p.key() == "fixed-address6", identify(p, v):
@@ -157,16 +187,22 @@ func (t *translator) reservation(h *scope, list []*statement, n *subnet, address
 			t.omit(p, "this is not an Ethernet address", "reserve by client-id")
 		case p.key() == "host-identifier":
 			t.omit(p, "clients cannot be identified by this option", "reserve by client-id, circuit-id or class")
-		case nameOf(p) == "allow booting":
+		case nameOf(p) == "allow booting" && !t.ipv6:
 			booting = p
 			t.taken(p)
 		case p.key() == "ddns-hostname":
 			names = append(names, p)
 		case nameOf(p) == "option host-name" && hostname(p) != "":
 			v.Set("hostname", importer.NewText(p.Place, hostname(p)))
+		case nameOf(p) == "option fqdn.fqdn" && t.ipv6 && hostname(p) != "":
+			fqdn = p
+			t.taken(p)
 		default:
 			rest = append(rest, p)
 		}
+	}
+	if fqdn != nil {
+		sendName6(fqdn, v)
 	}
 	if address != nil && (v.Get("circuit-id") != nil || v.Get("remote-id") != nil) {
 		t.Say(h.at.Place, importer.Changed, "dhcpd gives the address to every client at this place; here the next "+
@@ -174,12 +210,14 @@ func (t *translator) reservation(h *scope, list []*statement, n *subnet, address
 			"if each device is off before the next one is connected at the place, "+
 				"set one-device: on in the reservation")
 	}
-	if booting != nil && booting.key() != "allow" {
+	denied := booting != nil && booting.key() != "allow"
+	if denied {
 		t.drop(booting.Place, "")
 		t.denied = append(t.denied, v)
 	}
-	if v.Get("hostname") == nil && t.usesName(h, list, n) {
+	if v.Get("hostname") == nil && !denied && t.usesName(h, list, n) {
 		v.Set("hostname", importer.NewText(h.at.Place, h.at.word(1).text))
+		t.reportNarrowNames()
 	}
 	for _, p := range names {
 		label, _, _ := strings.Cut(textIn(v, "hostname"), ".")
@@ -193,27 +231,49 @@ func (t *translator) reservation(h *scope, list []*statement, n *subnet, address
 	return v
 }
 
+// declNames is the statement that gives hosts the names of their declarations, and namesByHost is the remedy
+// where it cannot be converted.
+const (
+	declNames   = "use-host-decl-names"
+	namesByHost = "set option host-name in each host declaration"
+)
+
 // usesName reports whether the client of a host gets the name of the declaration as its host name. list holds
 // the statements of the host, which override those of the subnet in which the client starts.
 func (t *translator) usesName(h *scope, list []*statement, n *subnet) bool {
-	const key = "use-host-decl-names"
-	if k := (&scope{own: list}).last(key); k != nil {
-		return k.on()
+	own := (&scope{own: list}).last(declNames)
+	in := func(s *scope) bool { // In dhcpd, option host-name of any scope takes precedence.
+		return cmp.Or(own, s.last(declNames)).isOn() && (t.ipv6 || s.last("option host-name") == nil)
 	}
-	if n != nil {
-		return n.last(key).isOn()
+	switch {
+	case n != nil:
+		return in(n.scope)
+	case len(t.subnets) == 0:
+		return in(h)
 	}
-	if t.naming == nil {
-		t.naming = make(map[bool]bool)
-		for _, n := range t.subnets {
-			t.naming[n.last(key).isOn()] = true
-		}
+	if _, known := t.naming[own]; !known {
+		t.naming[own] = t.namesAnywhere(own, in)
 	}
-	if len(t.naming) > 1 {
-		t.Say(h.at.Place, importer.Changed,
-			"the host gets its name in all subnets, but only some subnets have "+key, "")
+	return t.naming[own]
+}
+
+// namesAnywhere reports whether any subnet gives a host without an address the name of its declaration. own
+// is the host's use-host-decl-names, or nil.
+func (t *translator) namesAnywhere(own *statement, in func(*scope) bool) bool {
+	i := slices.IndexFunc(t.subnets, func(n *subnet) bool { return in(n.scope) })
+	if i >= 0 && !t.ipv6 && slices.ContainsFunc(t.subnets, func(n *subnet) bool { return !in(n.scope) }) {
+		t.omit(cmp.Or(own, t.subnets[i].last(declNames)), "hosts without a fixed address get their names in all "+
+			"subnets, but from dhcpd only in some", namesByHost)
 	}
-	return t.naming[true] || len(t.naming) == 0 && h.last(key).isOn()
+	return i >= 0
+}
+
+// reportNarrowNames reports the host names that dhcpd prefers to the name of a declaration.
+func (t *translator) reportNarrowNames() {
+	for _, k := range t.narrowNames {
+		t.omit(k, "hosts that get the names of their declarations do not get this name", namesByHost)
+	}
+	t.narrowNames = nil
 }
 
 // hostname returns the host name that a statement sets, or "" if the value is not a valid host name.

@@ -89,6 +89,7 @@ func translate(f importer.File, from Sources) (*translator, []*statement, error)
 		timedLevels: make(map[*importer.Value]timedLevel), enclosesAll: make(map[*scope]bool),
 		solved: make(map[importer.Place]bool), computedIn: make(map[*scope][]*statement),
 		suffixes: make(map[string]int), isIgnored: make(map[string]bool),
+		naming: make(map[*statement]bool), hidesPools: make(map[*scope]bool),
 		leaseFiles: from.Leases, deleted: make(map[string]bool), stableNames: from.StableNames,
 	}
 	t.site = from.Site
@@ -163,6 +164,7 @@ type translator struct {
 
 	root                     *scope
 	enclosesAll              map[*scope]bool // the results of everywhere
+	hidesPools               map[*scope]bool // the scopes that reportHiddenPools has examined
 	networks, classes, hosts []*scope
 	members                  map[string][]*scope // the subclasses of each class
 	declared                 map[string]*scope   // the first declaration of each class and subclass
@@ -180,9 +182,11 @@ type translator struct {
 	denied     []*importer.Value          // the reservations of the hosts that get no answer
 	suffixes   map[string]int             // the last number that newName has appended to a name
 	ignoredAt  importer.Place
-	naming     map[bool]bool // the values that use-host-decl-names has in the subnets
-	testsKnown bool          // a test on any link can distinguish known from unknown clients
-	strangers  []*scope      // links that distinguish known from unknown clients
+	naming     map[*statement]bool // the results of namesAnywhere
+	// narrowNames holds option host-name of classes, pools and conditions, until a host conflicts with it.
+	narrowNames []*statement
+	testsKnown  bool     // a test on any link can distinguish known from unknown clients
+	strangers   []*scope // links that distinguish known from unknown clients
 
 	timesOfPlaces []times // the different lease times of subnets and pools
 	timedClasses  []variant

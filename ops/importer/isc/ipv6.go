@@ -26,6 +26,11 @@ var declares6 = []string{
 	"subnet6", "pool6", "range6", "prefix6", "fixed-address6", "fixed-prefix6", "preferred-lifetime",
 }
 
+// unchecked6 lists the clients that only dhcpd -4 can deny outside a pool, and servesAll6 is the report's text.
+var unchecked6 = []string{"unknown-clients", "unknown clients", "booting", "bootp", "dynamic bootp"}
+
+const servesAll6 = "dhcpd -6 ignores this statement and serves these clients; only a pool6 can deny clients"
+
 // isDHCPv6 reports whether a configuration is for dhcpd -6.
 func isDHCPv6(list []*statement) bool {
 	found, four := false, false
@@ -177,7 +182,7 @@ func (t *translator) option6(k *statement, space string, f optionForm, obj *impo
 	switch {
 	case space == "" && (f.code == 58 || f.code == 59):
 		return false // dhcpd -6 also uses these options for T1 and T2.
-	case space == "" || space == "agent" || space == "fqdn":
+	case space == "" || space == "agent":
 		t.Say(k.Place, importer.Imported, "this is a DHCPv4 option, which dhcpd -6 never sends", "")
 	case space == space6 && f.code == 16 && k.word(len(k.words)-1) == word{"HTTPClient", true}:
 		t.Say(k.Place, importer.Imported, "HTTP boot firmware gets this class together with its boot file", "")
@@ -187,6 +192,13 @@ func (t *translator) option6(k *statement, space string, f optionForm, obj *impo
 		return false
 	}
 	return true
+}
+
+// sendName6 makes the name in k the host name of a reservation. Its client gets the name even if it sends
+// none itself, as from dhcpd.
+func sendName6(k *statement, reservation *importer.Value) {
+	reservation.Set("hostname", importer.NewText(k.Place, strings.TrimSuffix(hostname(k), ".")))
+	reservation.Add("option-data", alwaysSent(k.Place, importer.OptionClientFQDN6))
 }
 
 // parameter6 translates a parameter that only dhcpd -6 has, or that it ignores. It returns false for other
@@ -207,7 +219,7 @@ func (t *translator) parameter6(k *statement) bool {
 	case "next-server", "filename", "server-name":
 		t.setAside(k, "dhcpd -6 never sends this value", "for network boot, set option dhcp6.bootfile-url")
 	case "authoritative", "not", "echo-client-id", "always-broadcast", "ping-check", "always-reply-rfc1048",
-		"one-lease-per-client", "ignore-client-uids", "min-secs", "vendor-option-space":
+		"one-lease-per-client", "ignore-client-uids", "min-secs", "vendor-option-space", "boot-unknown-clients":
 		t.Say(k.Place, importer.Imported, "dhcpd uses this setting only for DHCPv4", "")
 	default:
 		return false

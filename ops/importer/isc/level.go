@@ -164,6 +164,7 @@ func (l *levelBuilder) build(list []*statement) times {
 	outside := l.times
 	l.settings(list)
 	l.varyTimes(outside)
+	l.reportHostTimes()
 	for _, b := range l.some {
 		if len(b.obj.Keys) == 0 {
 			continue
@@ -231,13 +232,28 @@ func (l *levelBuilder) set(list []*statement, obj *importer.Value) (times []*sta
 	for _, k := range list {
 		switch {
 		case l.leaseTime(k):
-			times = append(times, k)
+			if !l.ignoresTime(k) {
+				times = append(times, k)
+			}
+		case (l.class || obj != l.obj) && l.decidesAboutUnknown(k):
+			l.omit(k, "unknown clients cannot be allowed or denied by a class or a condition",
+				"restrict the pools by hand, using the class known")
 		case k.key() == "option":
 			l.option(k, obj)
 			l.defaultDomain(k, obj)
+			if nameOf(k) == "option host-name" && l.isNarrow(obj) && !l.ipv6 {
+				l.narrowNames = append(l.narrowNames, k)
+			}
+		case k.key() == "use-host-decl-names" && l.isNarrow(obj) && len(l.hosts) > 0 && !l.ipv6:
+			l.omit(k, "the names of hosts cannot depend on a class, a pool or a condition", namesByHost)
 		default:
 			l.parameter(k, obj, obj == l.obj && !l.class && !l.host && obj.Get("pool") == nil)
 		}
 	}
 	return times
+}
+
+// isNarrow reports whether obj is for a class, a pool or a condition.
+func (l *levelBuilder) isNarrow(obj *importer.Value) bool {
+	return obj != l.obj || l.class || obj.Get("pool") != nil
 }

@@ -172,6 +172,14 @@ func (t *translator) option(k *statement, obj *importer.Value) {
 	case isRequestList(k.word(1)):
 		t.always(k, obj)
 		return
+	case name == "fqdn.fqdn" && t.ipv6:
+		t.Lose(importer.Option, k.Place, "option 39 can carry only the host name of a reservation",
+			"set the name without a condition in each host declaration")
+		return
+	case name == "fqdn.fqdn":
+		t.Lose(importer.Option, k.Place, "option 81 is sent only to clients that send it, with their name in the "+
+			"DNS or else with their own name", "set option host-name, which clients get in option 12")
+		return
 	case space == "fqdn":
 		t.keyword(k, "ddns-"+name, "")
 		return
@@ -259,10 +267,15 @@ func (t *translator) always(k *statement, obj *importer.Value) {
 		return
 	}
 	for code := range slices.Chunk(codes, size) {
-		v := datum(k.Place, "", numberOf(code))
-		v.Set("always-send", importer.NewTruth(k.Place, true))
-		obj.Add("option-data", v)
+		obj.Add("option-data", alwaysSent(k.Place, numberOf(code)))
 	}
+}
+
+// alwaysSent returns an entry of option-data by which clients get an option without requesting it.
+func alwaysSent(at importer.Place, code uint64) *importer.Value {
+	v := datum(at, "", code)
+	v.Set("always-send", importer.NewTruth(at, true))
+	return v
 }
 
 // forced reports whether a conditional only tests "exists dhcp-parameter-request-list" and extends that list.

@@ -109,6 +109,8 @@ func (t *translator) allow(k *statement, obj *importer.Value) {
 		key = "deny"
 	}
 	switch {
+	case t.ipv6 && key == "deny" && slices.Contains(unchecked6, what):
+		t.Say(k.Place, importer.Imported, servesAll6, "")
 	case what == "unknown-clients" || what == "unknown clients":
 		t.taken(k) // Evaluated where it applies.
 	case key == "allow" && what == "leasequery" && t.ipv6:

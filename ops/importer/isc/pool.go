@@ -92,12 +92,12 @@ func (r *span) servesBOOTP() bool {
 func (t *translator) permit(r *span, pool *importer.Value) bool {
 	var allowed, denied []string
 	all := false
-	if k := r.in.last("allow booting"); k != nil && k.key() != "allow" {
+	if k := r.in.last("allow booting"); k != nil && k.key() != "allow" && !t.ipv6 {
 		t.Lose(importer.Range, r.Place, "no client is answered here: "+phrase(k.words),
 			"to use the range, add it by hand without this statement")
 		return false
 	}
-	if t.deniesUnknown(r.in) {
+	if !t.ipv6 && t.deniesUnknown(r.in) {
 		denied = append(denied, "UNKNOWN")
 	}
 	for _, p := range r.in.permits() {
@@ -186,4 +186,14 @@ func (t *translator) deniesUnknown(s *scope) bool {
 		}
 	}
 	return false
+}
+
+// decidesAboutUnknown reports whether k denies unknown clients, or allows them although a range denies them.
+func (t *translator) decidesAboutUnknown(k *statement) bool {
+	name := nameOf(k)
+	if t.ipv6 || name != "allow unknown-clients" && name != "allow unknown clients" && name != "boot-unknown-clients" {
+		return false
+	}
+	return t.deniesUnknown(&scope{own: []*statement{k}}) ||
+		slices.ContainsFunc(t.spans, func(r span) bool { return t.deniesUnknown(r.in) })
 }

@@ -1,6 +1,7 @@
 package isc
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,7 +66,7 @@ func (l *levelBuilder) vendorSpace(when condition) (space string, here bool) {
 			}
 		}
 	}
-	if k := l.outer.last("vendor-option-space"); k != nil {
+	if k := cmp.Or(l.outer, l.root).last("vendor-option-space"); k != nil {
 		return strings.ToLower(k.word(1).text), false
 	}
 	return "", false

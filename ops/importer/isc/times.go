@@ -97,12 +97,17 @@ func (t *translator) leaseTime(k *statement) bool {
 	}
 	if _, err := t.number(k.value(), 32); err != nil {
 		t.omit(k, err.Error(), "use a number of seconds")
-	} else if t.ipv6 && (k.key() == "min-lease-time" || k.key() == "max-lease-time") {
+	} else if t.ignoresTime(k) {
 		t.Say(k.Place, importer.Imported, "dhcpd uses this setting only for DHCPv4", "")
 	} else {
 		t.taken(k)
 	}
 	return true
+}
+
+// ignoresTime reports whether k is a bound of the lease time in a file for dhcpd -6.
+func (t *translator) ignoresTime(k *statement) bool {
+	return t.ipv6 && (k.key() == "min-lease-time" || k.key() == "max-lease-time")
 }
 
 // variant holds the statements that set lease times for a class, or for the clients that meet a condition.
@@ -159,12 +164,26 @@ func (l *levelBuilder) classTimes(obj *importer.Value, said []*statement) {
 	}
 }
 
+// reportHostTimes reports the lease times of a host without a fixed address, if dhcpd completes them with
+// other times of a subnet or pool. The reservation has the same times everywhere.
+func (l *levelBuilder) reportHostTimes() {
+	if !l.host || l.outer != nil || len(l.ownTimes) == 0 {
+		return
+	}
+	if slices.ContainsFunc(l.timesOfPlaces, func(now times) bool {
+		return l.timesIn(l.ownTimes, now).reconciled() != l.times.reconciled()
+	}) {
+		l.omit(l.ownTimes[0], "the host gets the same lease times everywhere, but dhcpd takes the times that the "+
+			"host does not set from the subnet or pool", "set all lease times in the host declaration")
+	}
+}
+
 // varyTimes adds branches for the clients whose lease times are also set by an outer conditional or a class.
 // outside holds the inherited times.
 func (l *levelBuilder) varyTimes(outside times) {
 	own := timedLevel{variants: l.variants, closed: len(l.ownTimes) > 0 || l.obj == l.out}
 	defer func() { l.timedLevels[l.obj] = own }()
-	if !own.closed {
+	if !own.closed && len(own.variants) == 0 {
 		return
 	}
 	branchFor := func(v variant, said []*statement, always bool) []branch {
@@ -180,7 +199,7 @@ func (l *levelBuilder) varyTimes(outside times) {
 		return []branch{b}
 	}
 	var conditions, classes []branch
-	for s := l.outer; s != nil; s = s.parent {
+	for s := l.outer; s != nil && own.closed; s = s.parent {
 		outer := l.timedLevels[s.value]
 		for _, v := range outer.variants {
 			v.said = slices.Concat(v.said, l.ownTimes)
@@ -191,9 +210,9 @@ func (l *levelBuilder) varyTimes(outside times) {
 		}
 	}
 	for _, v := range l.timedClasses { // Classes override all levels except hosts.
-		if l.host {
+		if l.host && own.closed {
 			classes = append(classes, branchFor(v, slices.Concat(v.said, l.ownTimes), len(conditions) > 0)...)
-		} else if v.moved {
+		} else if v.moved && !l.host {
 			classes = append(classes, branchFor(v, slices.Concat(l.ownTimes, v.said), len(own.variants) > 0)...)
 		}
 	}

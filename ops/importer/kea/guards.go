@@ -10,6 +10,7 @@ import (
 	"port67/internal/humanize"
 	"port67/ops/importer/kea/expression"
 	"port67/storage/config"
+	"port67/storage/option6"
 )
 
 // guardOf returns the class restriction of n: client-classes or the older client-class. It returns nil if
@@ -231,13 +232,18 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 			continue
 		}
 		for _, o := range k.options {
-			taken := slices.ContainsFunc(append(around, s), func(l *settings) bool { return l.has(o.id()) })
-			if taken {
+			if slices.ContainsFunc(append(around, s), o.yieldsTo) {
 				t.remarkOn(name, name.element+", "+o.id().key(),
 					"the option is already set there, and that value takes precedence over the value of the class")
 				continue
 			}
 			o.demand, o.Classes = true, []string{k.name}
+			for _, other := range t.draft.classes { // Kea evaluates required classes last.
+				trial := o
+				if trial.yieldsTo(&other.settings) {
+					o.Classes = append(o.Classes, notPrefix+other.name)
+				}
+			}
 			s.guarded = append(s.guarded, o)
 			if slices.Contains(k.always, o.id()) {
 				s.always(o.id())
@@ -250,6 +256,20 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 		}
 		t.changed(name, "the settings of the class were copied to this level, restricted to the class "+k.name, "")
 	}
+}
+
+// yieldsTo reports whether s replaces the whole value of g. It removes the sub-options of option 17 that s sets
+// from g, because Kea looks up each of them separately.
+func (g *guardedOption) yieldsTo(s *settings) bool {
+	if g.id() != id6(optionVendor6) {
+		return s.has(g.id())
+	}
+	for _, o := range s.Options6 {
+		if o.Code == optionVendor6 {
+			g.six = &config.Option6{Code: o.Code, Data: option6.OtherSubOptions(g.six.Data, o.Data)}
+		}
+	}
+	return len(g.six.Data) == 0
 }
 
 // demoteClassOptions moves an option of a class to the global level if a network, subnet or pool also sets

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"port67/ops/importer"
 	"port67/storage/config"
 	"port67/storage/option"
 	"port67/storage/option6"
@@ -284,6 +285,9 @@ func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 	}
 	if most := t.codeMax(); d.in == t.space() && (d.code == 0 || d.code > most) {
 		t.omit(n, fmt.Sprintf("code %d is not in the range 1 to %d", d.code, most), "")
+		return d, false
+	}
+	if t.ipv6 && d.code == importer.OptionClientFQDN6 && t.alwaysSent(n, &d, s) { // The server sets its value.
 		return d, false
 	}
 	if d.in == t.space() && t.ipv6 && d.code != optionPreference6 && d.code != optionUnicast6 {

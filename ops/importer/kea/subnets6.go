@@ -155,7 +155,7 @@ func (t *translator) preferred(obj *node, s *settings, l level) level {
 			"set lease.preferred by hand")
 		return l
 	}
-	if share != l.sentPreferred {
+	if share != l.sentPreferred || l.alone { // A class also overrides subnets.
 		s.Lease.Preferred, l.sentPreferred = &share, share
 		if at != nil {
 			s.note("lease", at)
