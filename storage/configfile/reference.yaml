@@ -804,7 +804,8 @@ reservations-in-subnet: on
 # unicast: IPv6 only. Whether to answer clients that send to a node's own address, as older servers allowed:
 #   `answer` or `ignore`. Default: ignore. (RFC 9915 §16)
 # options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. In
-#   `vendor-opts`, a level or class replaces only the options of the enterprises that it lists. (RFC 9915 §21)
+#   `vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, it replaces
+#   all sub-options of the enterprises that it lists. (RFC 9915 §21)
 # always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
 #   `preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. With
 #   `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else the `hostname` of
