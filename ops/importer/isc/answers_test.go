@@ -38,8 +38,8 @@ func TestImport_AnswersOfDhcpd(t *testing.T) {
 				class "c" { match if exists user-class; option ztp.image "a"; }`,
 		},
 		{
-			name: "option host-name precedes the declaration's name", lacks: "hostname: a",
-			src: net4 + `use-host-decl-names on; option host-name "b";` + host + "}",
+			name: "the name of a host precedes the global name", has: "host-name: c",
+			src: net4 + `option host-name "b";` + host + `option host-name "c"; }`,
 		},
 		{
 			name: "names for a class", omits: "cannot depend on a class",

@@ -194,6 +194,9 @@ func (t *translator) reservation(h *scope, list []*statement, n *subnet, address
 			names = append(names, p)
 		case nameOf(p) == "option host-name" && hostname(p) != "":
 			v.Set("hostname", importer.NewText(p.Place, hostname(p)))
+			if t.sharedNames {
+				rest = append(rest, p)
+			}
 		case nameOf(p) == "option fqdn.fqdn" && t.ipv6 && hostname(p) != "":
 			fqdn = p
 			t.taken(p)
@@ -217,7 +220,6 @@ func (t *translator) reservation(h *scope, list []*statement, n *subnet, address
 	}
 	if v.Get("hostname") == nil && !denied && t.usesName(h, list, n) {
 		v.Set("hostname", importer.NewText(h.at.Place, h.at.word(1).text))
-		t.reportNarrowNames()
 	}
 	for _, p := range names {
 		label, _, _ := strings.Cut(textIn(v, "hostname"), ".")
@@ -242,9 +244,7 @@ const (
 // the statements of the host, which override those of the subnet in which the client starts.
 func (t *translator) usesName(h *scope, list []*statement, n *subnet) bool {
 	own := (&scope{own: list}).last(declNames)
-	in := func(s *scope) bool { // In dhcpd, option host-name of any scope takes precedence.
-		return cmp.Or(own, s.last(declNames)).isOn() && (t.ipv6 || s.last("option host-name") == nil)
-	}
+	in := func(s *scope) bool { return cmp.Or(own, s.last(declNames)).isOn() }
 	switch {
 	case n != nil:
 		return in(n.scope)
@@ -268,12 +268,12 @@ func (t *translator) namesAnywhere(own *statement, in func(*scope) bool) bool {
 	return i >= 0
 }
 
-// reportNarrowNames reports the host names that dhcpd prefers to the name of a declaration.
-func (t *translator) reportNarrowNames() {
-	for _, k := range t.narrowNames {
-		t.omit(k, "hosts that get the names of their declarations do not get this name", namesByHost)
-	}
-	t.narrowNames = nil
+// namesOutsideHosts reports whether list sets a constant option host-name outside its host declarations. That
+// option would take precedence over the host name of a reservation.
+func namesOutsideHosts(list []*statement) bool {
+	return slices.ContainsFunc(list, func(k *statement) bool {
+		return nameOf(k) == "option host-name" && !isComputed(k) || k.key() != "host" && namesOutsideHosts(k.block)
+	})
 }
 
 // hostname returns the host name that a statement sets, or "" if the value is not a valid host name.

@@ -126,6 +126,7 @@ func (t *translator) convert(file []*statement) {
 	t.declareSpaces(file)
 	t.define(file)
 	t.countBootFiles(file)
+	t.sharedNames = namesOutsideHosts(file)
 	t.root = &scope{value: t.out}
 	t.collect(file, t.root)
 	t.borrowSubnets()
@@ -173,20 +174,19 @@ type translator struct {
 	byPrefix                 map[netip.Prefix]*subnet
 	spans                    []span
 
-	tests      map[*importer.Value]string // the test of each class, in Kea's syntax
-	conditions map[string]string          // the class for each condition, by test
-	places     map[string]importer.Place  // the position of each condition, by test
-	names      map[string]bool            // class names in use
-	ignored    []string                   // tests for the clients that get no answer
-	isIgnored  map[string]bool            // the tests in ignored
-	denied     []*importer.Value          // the reservations of the hosts that get no answer
-	suffixes   map[string]int             // the last number that newName has appended to a name
-	ignoredAt  importer.Place
-	naming     map[*statement]bool // the results of namesAnywhere
-	// narrowNames holds option host-name of classes, pools and conditions, until a host conflicts with it.
-	narrowNames []*statement
-	testsKnown  bool     // a test on any link can distinguish known from unknown clients
-	strangers   []*scope // links that distinguish known from unknown clients
+	tests       map[*importer.Value]string // the test of each class, in Kea's syntax
+	conditions  map[string]string          // the class for each condition, by test
+	places      map[string]importer.Place  // the position of each condition, by test
+	names       map[string]bool            // class names in use
+	ignored     []string                   // tests for the clients that get no answer
+	isIgnored   map[string]bool            // the tests in ignored
+	denied      []*importer.Value          // the reservations of the hosts that get no answer
+	suffixes    map[string]int             // the last number that newName has appended to a name
+	ignoredAt   importer.Place
+	naming      map[*statement]bool // the results of namesAnywhere
+	sharedNames bool                // the result of namesOutsideHosts
+	testsKnown  bool                // a test on any link can distinguish known from unknown clients
+	strangers   []*scope            // links that distinguish known from unknown clients
 
 	timesOfPlaces []times // the different lease times of subnets and pools
 	timedClasses  []variant

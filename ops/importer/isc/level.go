@@ -241,9 +241,6 @@ func (l *levelBuilder) set(list []*statement, obj *importer.Value) (times []*sta
 		case k.key() == "option":
 			l.option(k, obj)
 			l.defaultDomain(k, obj)
-			if nameOf(k) == "option host-name" && l.isNarrow(obj) && !l.ipv6 {
-				l.narrowNames = append(l.narrowNames, k)
-			}
 		case k.key() == "use-host-decl-names" && l.isNarrow(obj) && len(l.hosts) > 0 && !l.ipv6:
 			l.omit(k, "the names of hosts cannot depend on a class, a pool or a condition", namesByHost)
 		default:
