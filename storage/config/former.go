@@ -66,9 +66,13 @@ func formerGUID(k lease.Key) string {
 // UninheritedAt returns the values of option 17 that would inherit sub-options from an enclosing level, but
 // do not in a cluster at that feature level.
 func (c *Config) UninheritedAt(level uint32) []Problem {
-	if level >= feature.VendorSubOptions {
-		return nil
+	if level < feature.VendorSubOptions {
+		return c.uninherited()
 	}
+	return nil
+}
+
+func (c *Config) uninherited() []Problem {
 	v := c.linkValidator()
 	v.eachLevel(func(path string, s *Settings, around []*Settings) {
 		own := s.vendorOptions6()

@@ -47,7 +47,8 @@ func (v *validator) joinedNames(options string, o *OptionValue) {
 	_, _ = placeholder.MapTexts(value, func(text string) (string, error) { // The function returns no error.
 		constant := text
 		if o.Template {
-			constant, _ = expand(text, func(_, _, _ string) (string, error) { return "", nil }) // Validate reports it.
+			// Validate reports the error.
+			constant, _ = expand(text, func(_, _, _ string) (string, error) { return "", nil })
 		}
 		i := strings.IndexAny(constant, separators)
 		if i >= 0 && !strings.HasPrefix(text, "hex:") && o.isName(value, text) {

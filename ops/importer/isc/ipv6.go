@@ -26,7 +26,7 @@ var declares6 = []string{
 	"subnet6", "pool6", "range6", "prefix6", "fixed-address6", "fixed-prefix6", "preferred-lifetime",
 }
 
-// unchecked6 lists the clients that only dhcpd -4 can deny outside a pool, and servesAll6 is the report's text.
+// unchecked6 lists the clients that only dhcpd -4 can deny outside a pool. servesAll6 is the reason.
 var unchecked6 = []string{"unknown-clients", "unknown clients", "booting", "bootp", "dynamic bootp"}
 
 const servesAll6 = "dhcpd -6 ignores this statement and serves these clients; only a pool6 can deny clients"

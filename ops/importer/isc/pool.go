@@ -190,8 +190,8 @@ func (t *translator) deniesUnknown(s *scope) bool {
 
 // decidesAboutUnknown reports whether k denies unknown clients, or allows them although a range denies them.
 func (t *translator) decidesAboutUnknown(k *statement) bool {
-	name := nameOf(k)
-	if t.ipv6 || name != "allow unknown-clients" && name != "allow unknown clients" && name != "boot-unknown-clients" {
+	names := []string{"allow unknown-clients", "allow unknown clients", "boot-unknown-clients"}
+	if t.ipv6 || !slices.Contains(names, nameOf(k)) {
 		return false
 	}
 	return t.deniesUnknown(&scope{own: []*statement{k}}) ||

@@ -258,8 +258,8 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 	}
 }
 
-// yieldsTo reports whether s replaces the whole value of g. It removes the sub-options of option 17 that s sets
-// from g, because Kea looks up each of them separately.
+// yieldsTo reports whether s replaces the whole value of g. It removes the sub-options of option 17 that
+// s sets from g, because Kea looks up each of them separately.
 func (g *guardedOption) yieldsTo(s *settings) bool {
 	if g.id() != id6(optionVendor6) {
 		return s.has(g.id())
