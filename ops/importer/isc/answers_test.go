@@ -69,6 +69,11 @@ func TestImport_AnswersOfDhcpd(t *testing.T) {
 			src: net4 + `subnet 10.6.0.0 netmask 255.255.0.0 { filename "a"; pool { filename "b"; range 10.6.1.1; }` +
 				host + "} }",
 		},
+		{
+			name: "a host hides its class", omits: "value of the subnet in which",
+			src: net4 + `class "c" { match if exists user-class; filename "b"; }
+				subnet 10.6.0.0 netmask 255.255.0.0 { filename "a"; ` + host + "} }",
+		},
 		{name: "flags of option 81", src: net4 + "option fqdn.no-client-update on; option fqdn.rcode2 255;"},
 	} {
 		out, err := isc.Import("dhcpd.conf", []byte(c.src), nil, classify.Accept)

@@ -78,8 +78,8 @@ func (t *translator) reserve(outside times) {
 	}
 }
 
-// reportHiddenPools reports the settings of pools that a host without an address does not get, because its
-// reservation has the settings of the subnet in which the host is declared.
+// reportHiddenPools reports the settings of pools and classes that a host without an address does not
+// get, because its reservation has the settings of the subnet in which the host is declared.
 func (t *translator) reportHiddenPools(h *scope) {
 	in := h.around()
 	if k := h.last("allow booting"); k != nil && k.key() != "allow" {
@@ -93,16 +93,19 @@ func (t *translator) reportHiddenPools(h *scope) {
 	for s := in; !t.everywhere(s); s = s.parent {
 		walk(s.own, func(k *statement) { inherited[nameOf(k)] = !k.whole && nameOf(k) != "" })
 	}
-	for _, r := range t.spans {
-		if !r.in.is("pool") || !r.in.within(in) {
-			continue
+	report := func(k *statement) {
+		if inherited[nameOf(k)] {
+			t.omit(k, "hosts without a fixed address get the value of the subnet in which they are declared",
+				"move these host declarations out of the subnet")
 		}
-		walk(r.in.parameters(), func(k *statement) {
-			if inherited[nameOf(k)] {
-				t.omit(k, "hosts without a fixed address get the value of the subnet in which they are declared",
-					"move these host declarations out of the subnet")
-			}
-		})
+	}
+	for _, r := range t.spans {
+		if r.in.is("pool") && r.in.within(in) {
+			walk(r.in.parameters(), report)
+		}
+	}
+	for _, class := range t.declared { //lint:sorted the report is sorted into file order
+		walk(class.own, report)
 	}
 }
 
