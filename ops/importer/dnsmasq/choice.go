@@ -85,13 +85,19 @@ type choice struct {
 	guard string
 }
 
-// choices returns the lines that at least one client with the given tags gets.
-func (t *translator) choices(lines []*opt, tags []string) []choice {
+// choices returns the lines that at least one client of a level gets.
+func (t *translator) choices(lines []*opt, l level) []choice {
 	var out []choice
 	seen := make(map[string]bool)
 	for _, o := range lines {
-		if guard, never := t.guard(o.Place, o.when, tags); !never && !seen[guard] && !seen[""] {
-			out, seen[guard] = append(out, choice{o, guard}), true
+		guard, never := t.guard(o.Place, slices.Concat(l.when, o.when), l.tags)
+		if never || seen[guard] {
+			continue
+		}
+		out = append(out, choice{o, guard})
+		seen[guard] = true
+		if all, _ := t.guard(o.Place, l.when, l.tags); guard == all {
+			break
 		}
 	}
 	return out
@@ -105,6 +111,15 @@ func throughLast(list []choice, tags []string) []choice {
 		list = list[:len(list)-1]
 	}
 	return list
+}
+
+// dependsOnSubnet reports whether the effect of a line can differ between subnets or ranges.
+func (t *translator) dependsOnSubnet(o *opt) bool {
+	if o.code6 == 0 {
+		return t.perSubnet[o.slot()]
+	}
+	return strings.Contains(o.value, "::]") ||
+		slices.ContainsFunc(t.subnets6, func(s *subnet) bool { return s.setsAny(o.when) })
 }
 
 // privateTags finds the tags whose values go into the reservations of the hosts that set them, and removes
@@ -141,7 +156,7 @@ func (t *translator) privateTags() {
 		for _, tag := range o.when {
 			// A reservation cannot cancel the file or server name of an outer level.
 			inherits := o.boot != nil && t.bootFields&^o.fields() != 0
-			if strings.HasPrefix(tag, "!") || inherits || roaming[tag] && o.code6 == 0 && t.perSubnet[o.slot()] {
+			if strings.HasPrefix(tag, "!") || inherits || roaming[tag] && t.dependsOnSubnet(o) {
 				keep(condition{tag})
 			}
 		}

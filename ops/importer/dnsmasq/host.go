@@ -22,8 +22,7 @@ type host struct {
 	addresses6 []string // without their brackets
 	name       string
 	seconds    uint32
-	ignored    bool
-	precedence uint64 // the number of later hosts, because dnsmasq uses the last host that matches
+	precedence uint64 // for DHCPv6; lower for later hosts, because dnsmasq uses the last host that matches
 
 	// macs4 and id4 are the identifiers for which no later line applies to DHCPv4 clients.
 	macs4 []string
@@ -46,6 +45,10 @@ func (t *translator) host(l *line) {
 		} else {
 			h.word(w)
 		}
+	}
+	if slices.Contains(h.set, ignoredTag) && !t.ignoresHosts {
+		t.ignoresHosts = true
+		t.denied = append(t.denied, ignoreRule{h.Place, condition{ignoredTag}})
 	}
 	t.hosts = append(t.hosts, h)
 }
@@ -74,7 +77,7 @@ func (h *host) word(w string) {
 	case strings.Contains(w, ":"):
 		h.macs = append(h.macs, canonical(plain))
 	case plain == "ignore":
-		h.ignored = true
+		h.set = append(h.set, ignoredTag)
 	default:
 		if a, err := netip.ParseAddr(plain); err == nil {
 			h.address = a
@@ -132,6 +135,9 @@ func (t *translator) completeHosts() {
 	})
 	for i, h := range t.hosts {
 		h.precedence = uint64(len(t.hosts) - 1 - i)
+		if !h.only6 { // A host with a condition comes first.
+			h.precedence += uint64(len(t.hosts))
+		}
 		for _, tag := range h.set {
 			t.hostTags[tag]++
 		}
@@ -148,13 +154,15 @@ func (t *translator) completeHosts() {
 	}
 }
 
+const laterLine = "a later line describes the same client, and dnsmasq uses that line"
+
 // placeHosts gives each subnet the hosts with an address in it. The hosts without an address become global.
 func (t *translator) placeHosts() {
 	taken := make(map[string]bool)
 	for _, h := range slices.Backward(t.hosts) {
 		in := t.subnetOf(h.address)
 		switch {
-		case h.only6 || !h.address.IsValid() && len(h.addresses6) > 0 && !h.ignored:
+		case h.only6 || !h.address.IsValid() && len(h.addresses6) > 0:
 			continue // dnsmasq applies the host only on the links of its addresses.
 		case h.address.IsValid() && in == nil:
 			t.Lose(importer.Reservation, h.Place,
@@ -168,10 +176,11 @@ func (t *translator) placeHosts() {
 		case len(h.macs) == 0 && h.id == nil:
 			t.Lose(importer.Reservation, h.Place, "the host is identified only by the name that it sends",
 				"reserve by hardware address, or by a class whose test checks host-name")
+		case len(h.macs) == 0 && t.byMAC:
+			t.Say(h.Place, importer.Changed, "with dhcp-ignore-clid, no DHCPv4 client is this host", "")
 		case !t.claim(h, in, taken):
 			t.Had(importer.Reservation, h.Place, false)
-			t.SayFor(importer.ForOthers, h.Place, importer.Omitted,
-				"a later line describes the same client, and dnsmasq uses that line", "remove one of the lines")
+			t.SayFor(importer.ForOthers, h.Place, importer.Omitted, laterLine, "remove one of the lines")
 		case in != nil:
 			in.hosts = append(in.hosts, h)
 			continue
@@ -197,7 +206,7 @@ func (t *translator) claim(h *host, in *subnet, taken map[string]bool) bool {
 		return was
 	}
 	h.macs4 = slices.DeleteFunc(slices.Clone(h.macs), gone)
-	if h.id != nil && !gone("id "+string(h.id)) {
+	if h.id != nil && !t.byMAC && !gone("id "+string(h.id)) {
 		h.id4 = h.id
 	}
 	return len(h.macs4) > 0 || h.id4 != nil
@@ -220,41 +229,51 @@ func (t *translator) patterns() {
 	list := slices.DeleteFunc(slices.Clone(t.hosts), func(h *host) bool {
 		return !h.isPattern() || len(h.only) > 0
 	})
-	for i, h := range list {
-		var tests []string
-		for _, mac := range h.macs {
-			if test := macTest(mac); test != "" {
-				tests = append(tests, test+unlessCloser(mac, list, i))
-			}
-		}
-		if h.address.IsValid() || h.name != "" || h.seconds != 0 || len(tests) == 0 {
+	for _, h := range list {
+		if h.address.IsValid() || h.name != "" || h.seconds != 0 || patternTest(h, list, macTest) == "" {
 			t.Lose(importer.Reservation, h.Place, "the wildcard matches many clients, so it cannot be a reservation",
 				"write a class that matches these clients")
 			continue
 		}
-		tags := append(slices.Clone(h.set), "known")
-		if h.ignored {
-			tags = append(tags, "ignored "+h.macs[0])
-			t.denied = append(t.denied, ignoreRule{h.Place, condition{"ignored " + h.macs[0]}})
+		if !h.roams() {
+			continue // host6 reports the line.
 		}
-		test := "(" + strings.Join(tests, " or ") + ") and not member('KNOWN')" // Exact hosts take precedence.
-		for _, tag := range tags {
-			t.rule(tagRule{Place: h.Place, tag: tag, test: test})
+		for _, tag := range append(slices.Clone(h.set), "known") {
+			rule := tagRule{Place: h.Place, tag: tag, test: patternTest(h, list, macTest)}
+			t.set6(rule, patternTest(h, list, macTest6))
+			if !h.only6 {
+				t.rule(rule)
+			}
 		}
 		t.Say(h.Place, importer.Changed, "converted to a class, because the wildcard matches many clients", "")
 	}
 }
 
+// patternTest returns the test for the clients of h, which is in the list of all hosts with wildcards. It
+// returns "" if h has no valid pattern. testOf returns the test for one pattern.
+func patternTest(h *host, list []*host, testOf func(string) string) string {
+	var tests []string
+	for _, mac := range h.macs {
+		if test := testOf(mac); test != "" {
+			tests = append(tests, test+unlessCloser(mac, list, slices.Index(list, h), testOf))
+		}
+	}
+	if len(tests) == 0 {
+		return ""
+	}
+	return "(" + strings.Join(tests, " or ") + ") and not member('KNOWN')" // Exact hosts take precedence.
+}
+
 // unlessCloser returns the end of a test that excludes the clients for which another pattern takes precedence
 // over a pattern of list[i]: one with fewer wildcards, or a later one with as many.
-func unlessCloser(mac string, list []*host, i int) (test string) {
+func unlessCloser(mac string, list []*host, i int, testOf func(string) string) (test string) {
 	overlap := func(a, b string) bool { return a == b || a == "*" || b == "*" }
 	for k, h := range list {
 		for _, other := range h.macs {
 			more := strings.Count(mac, "*") - strings.Count(other, "*")
-			if k != i && (more > 0 || more == 0 && k > i) && macTest(other) != "" &&
+			if k != i && (more > 0 || more == 0 && k > i) && testOf(other) != "" &&
 				slices.EqualFunc(strings.Split(mac, ":"), strings.Split(other, ":"), overlap) {
-				test += " and not (" + macTest(other) + ")"
+				test += " and not (" + testOf(other) + ")"
 			}
 		}
 	}
@@ -264,25 +283,39 @@ func unlessCloser(mac string, list []*host, i int) (test string) {
 // reservations adds hosts, which are in reverse order, to a subnet, or to the top level if s is nil.
 func (t *translator) reservations(to *importer.Value, s *subnet, hosts []*host) {
 	for _, h := range slices.Backward(hosts) {
-		l := level{tags: append([]string{"known"}, h.set...), own: t.self, inner: true}
-		var whole []uint16 // the slots that the host cannot inherit, because only pools have their values
+		a := anywhere(h)
+		var whole []uint16
 		if s != nil {
-			r, inPool := s.rangeOf(h.address)
-			if l.tags, l.own = append(l.tags, s.tagsIn(r)...), t.addressIn(s); !inPool {
-				whole = s.varying
-			}
+			a = t.admit(h, s, h.address)
+			whole = s.varying
 		}
-		own := t.privateOf(h)
-		slots := slices.DeleteFunc(t.index.slots(own...), func(k uint16) bool { return slices.Contains(whole, k) })
-		for _, l.Value = range t.reservation(h) {
-			for _, slot := range slices.Concat(slots, whole) {
-				if l.only = own; slices.Contains(whole, slot) {
-					l.only = nil
+		for _, v := range t.reservation(h, a.tags) {
+			t.setLifetimes(v, h, s, a)
+			for _, p := range a.picks {
+				l := level{Value: v, tags: append([]string{"known"}, h.set...), when: p.when, own: t.self, inner: true}
+				if s != nil {
+					l.tags = append(l.tags, s.tagsIn(p.span)...)
+					l.own = t.addressIn(s)
 				}
-				t.slot(l, slot)
+				t.index.eachSlot(l, t.privateOf(h), whole, func(l level, slot uint16) { t.slot(l, slot) })
 			}
-			to.Add("reservations", l.Value)
+			to.Add("reservations", v)
 		}
+	}
+}
+
+// eachSlot calls add for the slots of a reservation: those with a line for one of its own tags, and the whole
+// ones, which it cannot inherit because only pools have their values.
+func (x index) eachSlot(l level, own []string, whole []uint16, add func(level, uint16)) {
+	l.only = own
+	for _, slot := range x.slots(own...) {
+		if !slices.Contains(whole, slot) {
+			add(l, slot)
+		}
+	}
+	l.only = nil
+	for _, slot := range whole {
+		add(l, slot)
 	}
 }
 
@@ -292,7 +325,7 @@ func (t *translator) privateOf(h *host) []string {
 }
 
 // reservation returns one reservation for each identifier of a host. Package kea merges them.
-func (t *translator) reservation(h *host) []*importer.Value {
+func (t *translator) reservation(h *host, tags []string) []*importer.Value {
 	var out []*importer.Value
 	add := func(key, value string) {
 		v := &importer.Value{Place: h.Place, Form: importer.Object}
@@ -303,18 +336,7 @@ func (t *translator) reservation(h *host) []*importer.Value {
 		if h.name != "" {
 			v.Set("hostname", importer.NewText(h.Place, h.name))
 		}
-		if h.seconds != 0 {
-			t.lifetime(v, h.Place, h.seconds)
-		}
-		for _, tag := range h.set {
-			if class := t.classOf(h.Place, tag); class != "" {
-				v.Add("client-classes", importer.NewText(h.Place, class))
-			}
-		}
-		if h.ignored {
-			t.drops = true
-			v.Add("client-classes", importer.NewText(h.Place, dropClass))
-		}
+		t.listings = append(t.listings, listing{v, value, tags})
 		out = append(out, v)
 	}
 	if h.id4 != nil {

@@ -24,6 +24,8 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 		named: make(map[string]bool), seen: make(map[string]bool), rules: make(map[string][]tagRule),
 		perSubnet: make(map[uint16]bool), suppressed: make(map[uint16]bool),
 		byPrefix: make(map[netip.Prefix]*subnet), networks: make(map[string]*importer.Value),
+		local: make(map[string]bool), members: make(map[string]string), protocol: protocol4(),
+		tested: make(map[string][]importer.Place),
 	}
 	t.out.Place = importer.Place{File: name, Line: 1, Column: 1}
 	if err := t.read(name, fromCommandLine(src), "", 0); err != nil {
@@ -44,6 +46,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 			Text: "the file contains no dnsmasq settings"}
 	}
 	t.prepare()
+	t.denied6 = slices.Clone(t.denied)
 	t.dhcpv4()
 	both := kea.ForeignConfig{DHCPv4: t.out, DHCPv6: t.dhcpv6(), ServerDUIDs: t.duids}
 	in := kea.TranslateBoth(both, checks...)
@@ -91,20 +94,25 @@ func (t *translator) dhcpv4() {
 	whole := importer.Place{} // The position for defaults.
 	t.out.Set("authoritative", importer.NewTruth(whole, t.authoritative))
 	t.out.Set("match-client-id", importer.NewTruth(whole, !t.byMAC))
-	t.lifetime(t.out, whole, usualSeconds)
+	for _, id := range []string{"client-id", "duid", "hw-address"} { // This is dnsmasq's order.
+		t.out.Add("host-reservation-identifiers", importer.NewText(whole, id))
+	}
+	lifetime(t.out, whole, usualSeconds)
 	top := level{Value: t.out, own: t.self}
 	t.settled = t.options(top, false)
 	if !t.perSubnet[bootSlot] {
 		t.slot(top, bootSlot)
 	}
 	t.placeHosts()
-	for _, s := range t.subnets {
+	t.findLocalTags(t.hosts, t.subnets)
+	t.reportOrder(inOrder(t.subnets))
+	for _, s := range inOrder(t.subnets) {
 		t.subnet(s)
 	}
 	if !t.onlyIPv6() {
 		t.reservations(t.out, nil, t.global)
+		t.finishClasses(t)
 	}
-	t.ignored()
 	t.unused()
 	t.reportTwoBootFiles()
 }
@@ -137,6 +145,7 @@ type translator struct {
 	setters6 []tagRule            // the rules for DHCPv6 clients
 	rules    map[string][]tagRule // setters, by tag
 	denied   []ignoreRule
+	denied6  []ignoreRule          // denied, without the rules that the conversion of DHCPv4 adds
 	names    map[string]netip.Addr // the names in hosts files; nil until a name is needed
 
 	addresses []netip.Addr // dnsmasq's own addresses
@@ -144,10 +153,10 @@ type translator struct {
 	port      string       // its DNS port
 	tftp      tftpServer
 
-	folders    bool // a line includes a folder of configuration files
-	byMAC      bool
-	drops      bool  // at least one host is ignored
-	bootFields uint8 // the fields that any dhcp-boot sets
+	folders      []string // the folders of configuration files that lines include
+	byMAC        bool
+	ignoresHosts bool  // denied has the rule for ignoredTag
+	bootFields   uint8 // the fields that any dhcp-boot sets
 
 	settled    map[uint16]bool // the slots that have a global value for all clients
 	perSubnet  map[uint16]bool
@@ -155,9 +164,14 @@ type translator struct {
 
 	authoritative, sequential bool
 
-	rangeTags map[string]bool // the tags that ranges set
-	hostTags  map[string]int  // the number of hosts that set each tag that becomes a class
-	private   map[string]int  // the same for the tags that go into reservations
+	rangeTags map[string]bool             // the tags that ranges set
+	hostTags  map[string]int              // the number of hosts that set each tag that becomes a class
+	private   map[string]int              // the same for the tags that go into reservations
+	local     map[string]bool             // the tags of hosts that apply on only some links
+	members   map[string]string           // the classes that list the hosts of a tag
+	tested    map[string][]importer.Place // the tag-if lines so far, by the tags of their conditions
+	listings  []listing
+	protocol  protocol
 	classes   map[string]string
 	named     map[string]bool
 	seen      map[string]bool // the configuration files that were read
@@ -181,7 +195,7 @@ func (t *translator) files() map[string]int {
 }
 
 // lifetime sets the lease time of a level. A client may request a shorter time, down to two minutes.
-func (t *translator) lifetime(obj *importer.Value, at importer.Place, seconds uint32) {
+func lifetime(obj *importer.Value, at importer.Place, seconds uint32) {
 	obj.Set("valid-lifetime", importer.NewNumber(at, uint64(seconds)))
 	obj.Set("min-valid-lifetime", importer.NewNumber(at, uint64(min(seconds, leastSeconds))))
 	obj.Set("max-valid-lifetime", importer.NewNumber(at, uint64(seconds)))
@@ -341,37 +355,4 @@ func (t *translator) dhcpIgnore(l *line) {
 		when = append(when, tag)
 	}
 	t.denied = append(t.denied, ignoreRule{l.Place, when})
-}
-
-// dropClass is the class whose clients get no answer.
-const dropClass = "DROP"
-
-// ignored creates the class of clients that get no answer. It comes after all classes that its test refers
-// to.
-func (t *translator) ignored() {
-	var tests []string
-	var at importer.Place
-	for _, d := range t.denied {
-		if t.ofRanges(d.when) {
-			t.Say(d.Place, importer.Omitted, "the condition depends on the tag of a range",
-				"restrict the pool to classes")
-			continue
-		}
-		name, never := t.guard(d.Place, d.when, nil)
-		if never {
-			t.Say(d.Place, importer.Imported, "no line sets this tag", "")
-			continue
-		}
-		tests, at = append(tests, testOf(name)), d.Place
-		t.Say(d.Place, importer.Imported, "", "")
-	}
-	if len(tests) == 0 && !t.drops {
-		return
-	}
-	v := &importer.Value{Place: at, Form: importer.Object}
-	v.Set("name", importer.NewText(at, dropClass))
-	if len(tests) > 0 {
-		v.Set("test", importer.NewText(at, t.either(at, "ignored", tests)))
-	}
-	t.out.Add("client-classes", v)
 }

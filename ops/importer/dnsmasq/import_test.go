@@ -137,6 +137,22 @@ func FuzzImport(f *testing.F) {
 	})
 }
 
+// Debian's service also reads the files of dnsmasq.d that a conf-dir line skips.
+func TestImport_FileThatConfDirSkips(t *testing.T) {
+	for marker, want := range map[string]int{"etc/debian_version": 1, "etc/hostname": 0} {
+		files := []txtar.File{{Name: marker}, {Name: "etc/dnsmasq.d/nas", Data: []byte("dhcp-host=2:0:0:0:0:1,nas")}}
+		out, err := dnsmasq.Import("etc/dnsmasq.conf", []byte("conf-dir=etc/dnsmasq.d,*.conf\n"+
+			"dhcp-range=10.67.0.10,10.67.0.99"), sources(files))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := out.Report.Text(importer.Omitted)
+		if got := len(out.Config.Reservations); got != want || strings.Contains(text, "skips") != (want == 0) {
+			t.Errorf("with %s: got %d reservations and\n%swant %d, or else a report", marker, got, text, want)
+		}
+	}
+}
+
 func TestImport_OpenWrt(t *testing.T) {
 	_, err := dnsmasq.Import("dhcp", []byte("config dhcp 'guest'\n\toption start '20'\n"), sources(nil))
 	if err == nil || !strings.Contains(err.Error(), "/var/etc/dnsmasq.conf.") {

@@ -101,6 +101,12 @@ func (t *translator) dhcpv6() *importer.Value {
 	whole := importer.Place{}
 	out := &importer.Value{Place: t.out.Place, Form: importer.Object}
 	tags := t.tagsOf6(out)
+	tags.owners = t.owners6()
+	for _, s := range t.subnets6 {
+		if !s.alike() {
+			s.varying = tags.index.varyingSlots(s)
+		}
+	}
 	for _, h := range t.hosts {
 		t.host6(h, tags)
 	}
@@ -111,7 +117,7 @@ func (t *translator) dhcpv6() *importer.Value {
 	for _, h := range t.hosts {
 		t.global6(out, h, tags)
 	}
-	t.lifetime6(out, whole, usualSeconds6)
+	lifetime6(out, whole, usualSeconds6)
 	out.Set("rapid-commit", importer.NewTruth(whole, true))
 	if global := t.out.Get("reservations-global"); global != nil {
 		out.Set("reservations-global", global) // Hosts without an address are known on every link.
@@ -119,9 +125,11 @@ func (t *translator) dhcpv6() *importer.Value {
 	if t.authoritative {
 		out.Add("option-data", optionValue(whole, 7, []byte{255}))
 	}
-	for _, s := range t.subnets6 {
+	t.reportOrder(inOrder(t.subnets6))
+	for _, s := range inOrder(t.subnets6) {
 		t.addSubnet(out, "subnet6", s, t.subnet6(s, tags))
 	}
+	t.finishClasses(tags.classes)
 	if len(t.duids) == 0 {
 		at := t.subnets6[0].Place
 		at.Element = "server DUID"
@@ -133,8 +141,8 @@ func (t *translator) dhcpv6() *importer.Value {
 }
 
 // lifetime6 sets the lease time of a level. In dnsmasq, addresses are preferred while they are valid.
-func (t *translator) lifetime6(obj *importer.Value, at importer.Place, seconds uint32) {
-	t.lifetime(obj, at, seconds)
+func lifetime6(obj *importer.Value, at importer.Place, seconds uint32) {
+	lifetime(obj, at, seconds)
 	obj.Set("preferred-lifetime", importer.NewNumber(at, uint64(seconds)))
 }
 
@@ -142,9 +150,9 @@ func (t *translator) lifetime6(obj *importer.Value, at importer.Place, seconds u
 func (t *translator) subnet6(s *subnet, g *tags6) *importer.Value {
 	v := &importer.Value{Place: s.Place, Form: importer.Object}
 	v.Set("subnet", importer.NewText(s.Place, s.prefix.String()))
-	t.lifetime6(v, s.Place, s.ranges[0].seconds)
+	lifetime6(v, s.Place, s.ranges[0].seconds)
 	t.options6(v, s, g)
-	for _, r := range s.ranges {
+	for _, r := range s.byPrecedence() {
 		if r.static {
 			continue
 		}
@@ -161,7 +169,11 @@ func (t *translator) subnet6(s *subnet, g *tags6) *importer.Value {
 			pool := &importer.Value{Place: r.Place, Form: importer.Object}
 			pool.Set("pool", importer.NewText(r.Place, part.First.String()+" - "+part.Last.String()))
 			if r.seconds != s.ranges[0].seconds {
-				t.lifetime6(pool, r.Place, r.seconds)
+				lifetime6(pool, r.Place, r.seconds)
+			}
+			for _, slot := range s.varying {
+				when := condition{"!" + g.classes.informs(s.Place)} // See hostOptions6.
+				t.slot6(level{Value: pool, tags: tagsOf(r), when: when, own: t.own(s), inner: true}, s, g, slot)
 			}
 			if guard != "" {
 				pool.Add("client-classes", importer.NewText(r.Place, guard))
@@ -169,57 +181,126 @@ func (t *translator) subnet6(s *subnet, g *tags6) *importer.Value {
 			v.Add("pools", pool)
 		}
 	}
+	t.reportStatic(s, g.classes)
 	for _, h := range s.hosts6 {
 		v.Add("reservations", h)
 	}
 	return v
 }
 
-// global6 adds a reservation for the DHCPv6 options of a host without an address, if it has any.
+// global6 adds the reservations of a host without an address.
 func (t *translator) global6(out *importer.Value, h *host, g *tags6) {
-	alone := t.onlyIPv6() && slices.Contains(t.global, h) // Otherwise DHCPv4 has the reservation.
-	if !alone && (!h.roams() || len(h.only) > 0 || len(g.index.slots(h.set...)) == 0) {
+	if !h.roams() || len(h.only) > 0 {
 		return
 	}
+	// A global reservation also applies to DHCPv4, which has neither the domain in the name nor these hosts.
+	// And dnsmasq ignores the lease time of a host without an IPv6 address.
+	differs := h.only6 || h.seconds != 0 || h.name != "" && t.fullName6(h.name, netip.Addr{}) != h.name
 	for _, id := range h.identifiers6() {
-		v := h.reservation6(id)
-		if alone && h.name != "" {
-			v.Set("hostname", importer.NewText(h.Place, t.fullName6(h.name, netip.Addr{})))
+		shared := !t.onlyIPv6() && id[0] == "hw-address"
+		switch {
+		case g.owners[[3]string{id[0], id[1]}] != h:
+		case shared && differs:
+			for _, s := range t.subnets6 {
+				if g.owner(id, s) == h {
+					s.hosts6 = append(s.hosts6, t.roaming6(h, id, true, g))
+				}
+			}
+		default:
+			out.Add("reservations", t.roaming6(h, id, !shared, g))
+			out.Set("reservations-global", importer.NewTruth(importer.Place{}, true))
 		}
-		t.hostOptions6(v, h, nil, g)
-		out.Add("reservations", v)
-		out.Set("reservations-global", importer.NewTruth(importer.Place{}, true))
 	}
+}
+
+// roaming6 returns a reservation without an address. Unless it is named, it gets the name of the reservation
+// for DHCPv4.
+func (t *translator) roaming6(h *host, id [2]string, named bool, g *tags6) *importer.Value {
+	v := h.reservation6(id)
+	if named && h.name != "" {
+		v.Set("hostname", importer.NewText(h.Place, t.fullName6(h.name, netip.Addr{})))
+	}
+	t.hostOptions6(v, h, nil, anywhere(h), g)
+	g.classes.listings = append(g.classes.listings, listing{v, id[1], h.set})
+	return v
+}
+
+// owners6 returns the host with the highest precedence for each identifier and subnet. The subnet is empty
+// for hosts without an address.
+func (t *translator) owners6() map[[3]string]*host {
+	owners := make(map[[3]string]*host)
+	for _, h := range t.hosts {
+		var links []string
+		if h.roams() {
+			links = []string{""}
+		}
+		for _, text := range h.addresses6 {
+			for _, p := range t.places6(text) {
+				links = append(links, p.prefix.String())
+			}
+		}
+		for _, id := range h.identifiers6() {
+			for _, link := range links {
+				key := [3]string{id[0], id[1], link}
+				if k := owners[key]; len(h.only) == 0 && (k == nil || h.precedence < k.precedence) {
+					owners[key] = h
+				}
+			}
+		}
+	}
+	return owners
+}
+
+// owner returns the host that dnsmasq applies to the client with an identifier in a subnet.
+func (g *tags6) owner(id [2]string, s *subnet) *host {
+	roaming, local := g.owners[[3]string{id[0], id[1]}], g.owners[[3]string{id[0], id[1], s.prefix.String()}]
+	if local == nil || roaming != nil && roaming.precedence < local.precedence {
+		return roaming
+	}
+	return local
 }
 
 // onlyIPv6 reports whether the file has ranges, but none for IPv4.
 func (t *translator) onlyIPv6() bool { return len(t.subnets) == 0 && len(t.subnets6) > 0 }
 
-// host6 reserves the IPv6 addresses of a host. An address without a prefix applies in every subnet.
+// hostPlace is a subnet with the addresses that a host has in it.
+type hostPlace struct {
+	*subnet
+	addresses importer.Span
+}
+
+// places6 returns the places of a host's address. An address without a prefix applies in every subnet.
+func (t *translator) places6(text string) (out []hostPlace) {
+	p, err := netip.ParsePrefix(text)
+	if a, ok := address6(text); ok {
+		p, err = a.Prefix(128)
+	}
+	subnets := t.subnets6
+	if s := t.subnetOf(p.Addr()); s != nil {
+		subnets = []*subnet{s}
+	}
+	for _, s := range subnets {
+		if addresses := inSubnet(p, s.prefix); err == nil && s.prefix.Contains(addresses.First) {
+			out = append(out, hostPlace{s, addresses})
+		}
+	}
+	return out
+}
+
+// host6 reserves the IPv6 addresses of a host.
 func (t *translator) host6(h *host, g *tags6) {
 	reserved := make(map[*subnet]bool)
 	for _, text := range h.addresses6 {
 		at := h.Place
 		at.Element = "IPv6 address [" + text + "] of " + h.Element
-		p, err := netip.ParsePrefix(text)
-		if a, ok := address6(text); ok {
-			p, err = a.Prefix(128)
-		}
-		placed := false
-		subnets := t.subnets6
-		if s := t.subnetOf(p.Addr()); s != nil {
-			subnets = []*subnet{s}
-		}
-		for _, s := range subnets {
-			if addresses := inSubnet(p, s.prefix); err == nil && s.prefix.Contains(addresses.First) {
-				for _, v := range t.reserve6(h, at, s, addresses, reserved[s]) {
-					t.hostOptions6(v, h, s, g)
-					s.hosts6 = append(s.hosts6, v)
-				}
-				placed, reserved[s] = true, true
+		places := t.places6(text)
+		for _, p := range places {
+			if t.fits6(h, at, p, reserved[p.subnet]) {
+				t.reserve6(h, at, p, g)
 			}
+			reserved[p.subnet] = true
 		}
-		if !placed {
+		if len(places) == 0 {
 			t.Lose(importer.Reservation, at, "the range for the address is missing or was not imported",
 				"add a range with whole addresses, for example dhcp-range=2001:db8:67::,static")
 		}
@@ -242,40 +323,51 @@ func inSubnet(p, subnet netip.Prefix) importer.Span {
 	return importer.Span{First: netip.AddrFrom16(first), Last: netip.AddrFrom16(last)}
 }
 
-// reserve6 reserves the first of the addresses for a host, unless the host already has one in the subnet. No
-// client gets the other addresses.
-func (t *translator) reserve6(h *host, at importer.Place, s *subnet, addresses importer.Span, has bool,
-) (out []*importer.Value) {
-	ids := h.identifiers6()
-	if len(ids) == 0 || len(h.only) > 0 {
+// fits6 reports whether a host can get the first of the addresses. has means that it already has one in the
+// subnet. No client gets the other addresses.
+func (t *translator) fits6(h *host, at importer.Place, p hostPlace, has bool) bool {
+	if len(h.identifiers6()) == 0 || len(h.only) > 0 {
 		t.Lose(importer.Reservation, at, "the host is identified by its name, a wildcard or a tag",
 			"reserve by DUID or hardware address")
-		s.nobodys = append(s.nobodys, addresses)
-		return nil
+		p.nobodys = append(p.nobodys, p.addresses)
+		return false
 	}
-	if has || addresses.First != addresses.Last {
+	if has || p.addresses.First != p.addresses.Last {
 		t.Say(at, importer.Omitted,
 			"a reservation can have only one address here, so no client gets the others", "")
-		rest := addresses
+		rest := p.addresses
 		if !has {
 			rest.First = rest.First.Next()
 		}
-		if s.nobodys = append(s.nobodys, rest); has {
-			return nil
-		}
+		p.nobodys = append(p.nobodys, rest)
 	}
+	return !has
+}
+
+// reserve6 reserves the first of the addresses for a host.
+func (t *translator) reserve6(h *host, at importer.Place, p hostPlace, g *tags6) {
+	address := importer.Span{First: p.addresses.First, Last: p.addresses.First}
+	ids := slices.DeleteFunc(h.identifiers6(), func(id [2]string) bool { return g.owner(id, p.subnet).roams() })
+	if len(ids) == 0 {
+		t.Had(importer.Reservation, at, false)
+		t.SayFor(importer.ForOthers, at, importer.Omitted, laterLine, "remove one of the lines")
+		p.nobodys = append(p.nobodys, address)
+		return
+	}
+	a := g.classes.admit(h, p.subnet, address.First)
 	for _, id := range ids {
 		v := h.reservation6(id)
-		v.Add("ip-addresses", importer.NewText(at, addresses.First.String()))
+		v.Add("ip-addresses", importer.NewText(at, address.First.String()))
 		if h.name != "" {
-			v.Set("hostname", importer.NewText(h.Place, t.fullName6(h.name, addresses.First)))
+			v.Set("hostname", importer.NewText(h.Place, t.fullName6(h.name, address.First)))
 		}
-		if h.seconds != 0 {
-			t.lifetime6(v, h.Place, h.seconds)
+		g.classes.setLifetimes(v, h, p.subnet, a)
+		t.hostOptions6(v, h, p.subnet, a, g)
+		if g.owner(id, p.subnet) == h { // Package kea reports the others.
+			g.classes.listings = append(g.classes.listings, listing{v, id[1], a.tags})
 		}
-		out = append(out, v)
+		p.hosts6 = append(p.hosts6, v)
 	}
-	return out
 }
 
 // reservation6 returns an empty reservation for one of the host's identifiers.

@@ -79,6 +79,7 @@ func (t *translator) defaultsPerSubnet() {
 type level struct {
 	*importer.Value
 	tags []string   // the tags that all its clients have
+	when condition  // restricts all its values
 	own  netip.Addr // dnsmasq's address
 	// inner is set for a pool or a reservation, which can inherit a value that its clients must not get.
 	inner bool
@@ -111,7 +112,7 @@ func (t *translator) slot(l level, slot uint16) bool {
 	if joins { // A line with more tags comes first, because it includes the sub-options of lines with fewer.
 		slices.SortStableFunc(lines, func(a, b *opt) int { return len(t.open(b, l)) - len(t.open(a, l)) })
 	}
-	list := t.choices(lines, l.tags)
+	list := t.choices(lines, l)
 	if l.only != nil && !joins && !t.suppressed[slot] {
 		list = throughLast(list, l.only)
 	}

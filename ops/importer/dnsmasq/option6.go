@@ -55,13 +55,13 @@ func (t *translator) option6(l *line) {
 
 // options6 adds the options of a subnet.
 func (t *translator) options6(v *importer.Value, s *subnet, g *tags6) {
-	l, keys := level{Value: v, tags: tagsOf(s.ranges[0]), own: t.own(s)}, []string{""}
-	for _, r := range s.ranges {
-		keys = append(keys, tagsOf(r)...)
+	l := level{Value: v, own: t.own(s)}
+	if s.alike() {
+		l.tags = tagsOf(s.ranges[0])
 	}
 	hasDNS := false
-	for _, slot := range g.index.slots(keys...) {
-		hasDNS = t.slot6(l, s, g, g.index.lines(slot, keys[1:])) && slot == optionDNS6 || hasDNS
+	for _, slot := range g.index.slots(append([]string{""}, l.tags...)...) {
+		hasDNS = t.slot6(l, s, g, slot) && slot == optionDNS6 || hasDNS
 	}
 	if t.port == "53" && !hasDNS {
 		t.addOwnAddress(v, s, optionDNS6, "DNS server", l.own)
@@ -69,28 +69,34 @@ func (t *translator) options6(v *importer.Value, s *subnet, g *tags6) {
 }
 
 // hostOptions6 adds the options for the tags of a host to its reservation. s is nil for a global reservation.
-func (t *translator) hostOptions6(v *importer.Value, h *host, s *subnet, g *tags6) {
-	l := level{Value: v, tags: append([]string{"known"}, h.set...), inner: true}
-	l.only = t.privateOf(h)
-	if s == nil && len(t.subnets6) == 1 {
-		s = t.subnets6[0]
+func (t *translator) hostOptions6(v *importer.Value, h *host, s *subnet, a admission, g *tags6) {
+	picks := a.picks
+	var whole []uint16
+	if s != nil && !s.alike() { // With several ranges, an INFORMATION-REQUEST gets the tag of none.
+		whole = s.varying
+		informs := g.classes.informs(s.Place)
+		picks = []pick{{&span{}, condition{informs}}}
+		for _, p := range a.picks {
+			picks = append(picks, pick{p.span, append(condition{"!" + informs}, p.when...)})
+		}
 	}
-	if s != nil {
-		l.tags, l.own = append(l.tags, tagsOf(s.ranges[0])...), t.own(s)
-	}
-	for _, slot := range g.index.slots(l.only...) {
-		t.slot6(l, s, g, g.index.lines(slot, l.tags))
+	for _, p := range picks {
+		l := level{Value: v, tags: slices.Concat([]string{"known"}, h.set, tagsOf(p.span)), when: p.when, inner: true}
+		if s != nil {
+			l.own = t.own(s)
+		}
+		g.index.eachSlot(l, t.privateOf(h), whole, func(l level, slot uint16) { t.slot6(l, s, g, slot) })
 	}
 }
 
-// slot6 adds the values of lines to a level, and reports whether the last value is for all clients.
-func (t *translator) slot6(l level, s *subnet, g *tags6, lines []*opt) bool {
-	list := g.classes.choices(slices.DeleteFunc(lines, func(o *opt) bool {
-		lost := g.isLost(o.when) || s != nil && !s.alike() && s.setsAny(o.when)
+// slot6 adds the values of a slot to a level, and reports whether the last value is for all clients.
+func (t *translator) slot6(l level, s *subnet, g *tags6, slot uint16) bool {
+	list := g.classes.choices(slices.DeleteFunc(g.index.lines(slot, l.tags), func(o *opt) bool {
+		lost := g.isLost(o.when) || s != nil && s.lacksAny(o.when)
 		o.lost = o.lost || lost
 		return lost
-	}), l.tags)
-	if l.inner {
+	}), l)
+	if l.only != nil {
 		list = throughLast(list, l.only)
 	}
 	for _, c := range list {

@@ -282,22 +282,45 @@ var installed = regexp.MustCompile(`^(/var|/tmp|/usr/local)?/etc/`)
 // debianFolder is the folder that Debian's dnsmasq service reads even if no line refers to it.
 const debianFolder = "dnsmasq.d"
 
-// readDebianFolder reads debianFolder, if it exists and no line includes a folder.
+// readDebianFolder reads the files of debianFolder that no line includes. Debian's service reads them before
+// the main file. If a line selects files of that folder, the others are read only on Debian.
 func (t *translator) readDebianFolder(name string) error {
 	dir := path.Join(path.Dir(name), debianFolder)
-	if t.folders || t.from.List == nil {
+	if t.from.List == nil {
 		return nil
 	}
-	if names, err := t.from.List(dir); err != nil || len(names) == 0 {
-		return nil //nolint:nilerr // The folder is optional.
+	const skipped = ".dpkg-dist,.dpkg-old,.dpkg-new"
+	names, _ := t.from.List(dir) // The folder is optional.
+	names = slices.DeleteFunc(names, func(file string) bool {
+		return t.seen[path.Join(dir, file)] || file == "README" || !wanted(file, words(skipped))
+	})
+	if len(names) == 0 {
+		return nil
 	}
 	at := importer.Place{File: name, Line: 1, Column: 1, Element: debianFolder}
-	if err := t.folder(&line{Place: at}, dir+",.dpkg-dist,.dpkg-old,.dpkg-new", "", 0); err != nil {
+	named := slices.ContainsFunc(t.folders, func(f string) bool { return path.Base(f) == debianFolder })
+	if beside, _ := t.from.List(path.Dir(name)); named && !slices.Contains(beside, "debian_version") {
+		t.reportSkipped(at, dir, names)
+		return nil
+	}
+	main := t.lines
+	t.lines = nil
+	if err := t.folder(&line{Place: at}, dir+","+skipped, "", 0); err != nil {
 		return err
 	}
+	t.lines = append(t.lines, main...)
 	t.Say(at, importer.Changed,
 		"this folder is next to the main file and was also read, as Debian's service does", "")
 	return nil
+}
+
+// reportSkipped reports the files of a copy of debianFolder that only Debian's service reads.
+func (t *translator) reportSkipped(at importer.Place, dir string, names []string) {
+	names = slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, ".rpm") })
+	if len(names) > 0 && slices.Contains(t.folders, dir) && !installed.MatchString(t.out.File) {
+		t.Say(at, importer.Omitted, "conf-dir skips "+path.Join(dir, slices.Min(names))+
+			", but Debian's service reads that file", "include the file, or remove it from the copy")
+	}
 }
 
 func (t *translator) fileOrFolder(l *line, name, key string, depth int) error {
@@ -311,7 +334,6 @@ func (t *translator) fileOrFolder(l *line, name, key string, depth int) error {
 // with these suffixes are read. Files with one of the other listed suffixes are skipped.
 func (t *translator) folder(l *line, value, key string, depth int) error {
 	parts := strings.Split(value, ",")
-	t.folders = t.folders || key == ""
 	dir, names, ok := t.list(l, parts[0])
 	switch {
 	case !ok:
@@ -322,6 +344,9 @@ func (t *translator) folder(l *line, value, key string, depth int) error {
 		t.Say(l.Place, importer.Changed, "the folder "+dir+" was read instead of "+parts[0], "")
 	default:
 		t.Say(l.Place, importer.Imported, "", "")
+	}
+	if key == "" {
+		t.folders = append(t.folders, path.Clean(dir))
 	}
 	slices.Sort(names)
 	for _, name := range names {

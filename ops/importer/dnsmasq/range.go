@@ -131,55 +131,41 @@ func (t *translator) place(s *span, mask netip.Addr) {
 func (t *translator) subnet(s *subnet) {
 	v := &importer.Value{Place: s.Place, Form: importer.Object}
 	v.Set("subnet", importer.NewText(s.Place, s.prefix.String()))
-	t.lifetime(v, s.Place, s.ranges[0].seconds)
+	lifetime(v, s.Place, s.ranges[0].seconds)
 	if t.sequential {
 		v.Set("allocator", importer.NewText(importer.Place{}, "iterative"))
 	}
 	l := level{Value: v, tags: s.tagsIn(s.ranges[0]), own: t.addressIn(s)}
 	if !s.alike() {
-		l.tags, l.skip, s.varying = s.tags, s, t.varyingSlots(s)
+		l.tags, l.skip, s.varying = s.tags, s, t.index.varyingSlots(s)
 	}
 	t.addDefaultOptions(v, s, t.options(l, true))
 	if t.perSubnet[bootSlot] && !slices.Contains(s.varying, bootSlot) { // Inner levels cannot cancel fields.
 		t.slot(l, bootSlot)
 	}
-	for _, r := range s.ranges {
+	for _, r := range s.byPrecedence() {
 		if !r.static {
 			t.pools(v, s, r)
 		}
 	}
+	t.reportStatic(s, t)
 	t.reservations(v, s, s.hosts)
 	t.addSubnet(t.out, "subnet4", s, v)
 }
 
 // varyingSlots returns the slots with a line that tests the tag of one of the subnet's ranges.
-func (t *translator) varyingSlots(s *subnet) []uint16 {
+func (x index) varyingSlots(s *subnet) []uint16 {
 	var tags []string
 	for _, r := range s.ranges {
 		tags = append(tags, tagsOf(r)...)
 	}
-	return slices.DeleteFunc(t.index.slots(append(tags, "")...), func(slot uint16) bool {
-		return !slices.ContainsFunc(t.index.lines(slot, tags), func(o *opt) bool { return s.setsAny(o.when) })
+	return slices.DeleteFunc(x.slots(append(tags, "")...), func(slot uint16) bool {
+		return !slices.ContainsFunc(x.lines(slot, tags), func(o *opt) bool { return s.setsAny(o.when) })
 	})
 }
 
 // tagsIn returns the tags of the clients of one range.
 func (s *subnet) tagsIn(r *span) []string { return slices.Concat(s.tags, tagsOf(r)) }
-
-// rangeOf returns the range whose tag the host with an address gets: the range that contains the address, or
-// else a static range, or else the first range.
-func (s *subnet) rangeOf(a netip.Addr) (r *span, inPool bool) {
-	r = s.ranges[0]
-	for _, k := range s.ranges {
-		if !k.static && !a.Less(k.first) && !k.last.Less(a) {
-			return k, true
-		}
-		if k.static && !r.static {
-			r = k
-		}
-	}
-	return r, false
-}
 
 // parts returns the addresses of a range without those of omitted hosts, and without those of earlier ranges
 // for the same clients, because ranges can overlap in dnsmasq.
@@ -210,7 +196,7 @@ func (t *translator) pools(v *importer.Value, s *subnet, r *span) {
 		pool := &importer.Value{Place: r.Place, Form: importer.Object}
 		pool.Set("pool", importer.NewText(r.Place, part.First.String()+" - "+part.Last.String()))
 		if r.seconds != s.ranges[0].seconds {
-			t.lifetime(pool, r.Place, r.seconds)
+			lifetime(pool, r.Place, r.seconds)
 		}
 		l := level{Value: pool, tags: s.tagsIn(r), own: t.addressIn(s), inner: true}
 		for _, slot := range s.varying {

@@ -111,6 +111,9 @@ func (t *translator) classOf(at importer.Place, tag string) string {
 	switch {
 	case builtIn != "":
 		tests = append(tests, testOf(builtIn))
+	case t.local[tag]: // A class lists its hosts for all links, but a host is known only on its own link.
+		t.members[tag] = t.addClass(at, tag+"-listed", "")
+		tests = append(tests, "("+testOf(t.members[tag])+" and "+testOf("KNOWN")+")")
 	case len(tests) > 0 || t.hostTags[tag] > 0:
 	case t.isInterface(tag):
 		tests = []string{"pkt.iface == '" + tag + "'"}
@@ -118,6 +121,9 @@ func (t *translator) classOf(at importer.Place, tag string) string {
 		return ""
 	}
 	t.classes[tag] = t.addClass(at, tag, t.either(at, tag, tests))
+	if builtIn == "" && !t.local[tag] {
+		t.members[tag] = t.classes[tag]
+	}
 	return t.classes[tag]
 }
 
@@ -292,7 +298,9 @@ func (t *translator) byMACLine(l *line) {
 		return
 	}
 	tag := bare(strings.TrimPrefix(list[0], "set:"))
-	t.rule(tagRule{Place: l.Place, tag: tag, test: test})
+	rule := tagRule{Place: l.Place, tag: tag, test: test}
+	t.rule(rule)
+	t.set6(rule, macTest6(bare(list[1])))
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
@@ -368,6 +376,15 @@ func (t *translator) byName(l *line) {
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
+// reportEarlyTests reports the tag-if lines that test a tag before another tag-if sets it.
+func (t *translator) reportEarlyTests(tag string) {
+	for _, at := range t.tested[tag] {
+		t.Say(at, importer.Omitted, "dnsmasq tests the tag "+tag+" before a later tag-if sets it, but here the "+
+			"order has no effect", "reorder the lines, or remove this line")
+	}
+	delete(t.tested, tag)
+}
+
 // byTags reads tag-if, which sets tags for clients that have other tags.
 func (t *translator) byTags(l *line) {
 	var when condition
@@ -390,9 +407,14 @@ func (t *translator) byTags(l *line) {
 		return
 	}
 	for _, tag := range set {
+		t.reportEarlyTests(tag)
 		rule := tagRule{Place: l.Place, tag: tag, when: when}
 		t.rule(rule)
 		t.setters6 = append(t.setters6, rule)
+	}
+	for _, tag := range when {
+		tag = strings.TrimPrefix(tag, "!")
+		t.tested[tag] = append(t.tested[tag], l.Place)
 	}
 	t.Say(l.Place, importer.Imported, "", "")
 }

@@ -60,7 +60,7 @@ func (p *caseRun) both(draft func() *conformance.Draft, named netip.Addr,
 // offer the same address on request.
 func (p *caseRun) reverse(n int) error {
 	c := &p.c.Clients[n]
-	if c.Kind != DHCP {
+	if c.Kind != DHCP || len(p.chosen[n]) == 0 {
 		return nil
 	}
 	ours, err := p.node.Hear(c.draft(n, typeDiscover, p.at.Addr()), nil, false)

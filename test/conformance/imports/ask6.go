@@ -33,7 +33,9 @@ func (p *caseRun) compare6(n int) error {
 		}
 	}
 	offered := leases(theirs)
-	p.chosen[n] = offered
+	if len(offered) > 0 {
+		p.chosen[n] = offered
+	}
 	if len(offered) > 0 && slices.Equal(offered, leases(ours)) {
 		if theirs, err = p.wire6.Hear(c.draft6(n, theirs, offered), false); err != nil {
 			return err

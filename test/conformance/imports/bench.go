@@ -132,6 +132,9 @@ func (b *Bench) play(s *Server, c Case) ([]Difference, *kea.Imported, error) {
 	if err := p.round(p.compare, p.compare6); err != nil {
 		return nil, in, err
 	}
+	if len(p.chosen) == 0 {
+		return p.found, in, nil
+	}
 	err = p.round(p.reverse, p.reverse6)
 	return p.found, in, err
 }

@@ -46,8 +46,9 @@ func (c *Client) differences(theirs, ours *conformance.Reply) []Difference {
 	see("server-name", field(theirs, 44, 64, 2), field(ours, 44, 64, 2))
 	see("boot-file", field(theirs, 108, 128, 1), field(ours, 108, 128, 1))
 	for code := 1; code < 255; code++ {
-		if code != optOverload {
-			see(fmt.Sprintf("option %d", code), octets(theirs.Get(byte(code))), octets(ours.Get(byte(code))))
+		a, b := octets(theirs.Get(byte(code))), octets(ours.Get(byte(code)))
+		if code != optOverload && a != b {
+			see(fmt.Sprintf("option %d", code), a, b)
 		}
 	}
 	for i := range out {

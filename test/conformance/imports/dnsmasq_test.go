@@ -4,12 +4,16 @@ package imports
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
+	"port67/ops/importer"
 	"port67/ops/importer/dnsmasq"
 	"port67/ops/importer/kea"
 	"port67/server/dhcp/classify"
+	"port67/test/conformance"
 )
 
 // Dnsmasq returns the Server for dnsmasq.
@@ -25,7 +29,14 @@ func Dnsmasq() *Server {
 			return dnsmasq.Import(name, src, from, classify.Accept)
 		},
 		Without: withoutLines,
-		Usual: []Usual{
+		Partial: func(e importer.Entry) bool {
+			return strings.HasPrefix(e.Element, "subnet ") || e.Element == "server DUID"
+		},
+		Explains: func(e importer.Entry, d *Difference) bool {
+			role := map[string]string{"option 3": "router", "option 6": "DNS server", "option6 23": "DNS server"}[d.What]
+			return d.Ours == "" && d.Client.Relay != "" && strings.Contains(e.Why, "itself as the "+role+",")
+		},
+		Usual: append(usualDnsmasq6(), []Usual{
 			{"dnsmasq terminates file names in options with a NUL, contrary to RFC 2132 §9", func(d *Difference) bool {
 				text, err := strconv.Unquote(d.Ours)
 				return err == nil && d.Theirs == fmt.Sprintf("[% x]", text+"\x00")
@@ -42,13 +53,44 @@ func Dnsmasq() *Server {
 			{"dnsmasq names itself as the boot server even without a boot file", func(d *Difference) bool {
 				return d.What == "next-server" && !d.Boots && d.Theirs == "10.67.0.2" && d.Ours == "0.0.0.0"
 			}},
+			{"the boot file is also sent as option 67 on request", func(d *Difference) bool {
+				return d.What == "option 67" && d.Theirs == "" && d.Boots
+			}},
+			{"dnsmasq sends option 67 twice if a dhcp-boot also applies", func(d *Difference) bool {
+				text, err := strconv.Unquote(d.Ours)
+				return d.What == "option 67" && err == nil && strings.HasSuffix(d.Theirs, fmt.Sprintf(" 00 % x 00]", text))
+			}},
 			{"dnsmasq echoes the vendor class", func(d *Difference) bool {
 				return d.What == "option 60" && d.Ours == ""
 			}},
 			{"option 66 is sent on request, with the server's address if it has no name", func(d *Difference) bool {
 				return d.What == "option 66" && d.Theirs == ""
 			}},
-		},
+			{"dnsmasq echoes the name that a client sends", func(d *Difference) bool {
+				return d.What == "option 12" && d.Ours == "" && slices.ContainsFunc(d.Client.Options,
+					func(o conformance.Option) bool { return o.Code == 12 && octets(o.Data) == d.Theirs })
+			}},
+		}...),
+	}
+}
+
+// usualDnsmasq6 returns the intended differences in DHCPv6.
+func usualDnsmasq6() []Usual {
+	return []Usual{
+		{"T2 of DHCPv6 is 80% of the lifetime, and 87.5% in dnsmasq", func(d *Difference) bool {
+			ours, err := strconv.Atoi(d.Ours)
+			return d.What == "address T2" && err == nil && d.Theirs == strconv.Itoa(ours*5/4/8*7)
+		}},
+		{"dnsmasq derives a default for option6 32 from its lease times", func(d *Difference) bool {
+			return d.What == "option6 32" && d.Client.Kind == Inform6 && d.Ours == ""
+		}},
+		{"dnsmasq omits the domain from option6 39 in the reply to an INFORMATION-REQUEST", func(d *Difference) bool {
+			name := strings.Replace(strings.TrimSuffix(d.Theirs, "]"), "[01 ", "[04 ", 1)
+			return d.What == "option6 39" && d.Client.Kind == Inform6 && name != "" && strings.HasPrefix(d.Ours, name+" ")
+		}},
+		{"the flags of option6 39 say whether the server updates the DNS", func(d *Difference) bool {
+			return d.What == "option6 39" && strings.Replace(d.Theirs, "[01 ", "[04 ", 1) == d.Ours
+		}},
 	}
 }
 

@@ -105,6 +105,9 @@ func (c Case) without(s *Server, entries []importer.Entry) Case {
 		var offsets []int
 		lines := strings.SplitAfter(text, "\n")
 		for _, e := range entries {
+			if s.Partial != nil && s.Partial(e) {
+				continue
+			}
 			if e.File == name && e.Line > 0 && e.Line <= len(lines) {
 				offsets = append(offsets, len(strings.Join(lines[:e.Line-1], ""))+max(e.Column-1, 0))
 			}

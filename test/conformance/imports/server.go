@@ -31,6 +31,9 @@ type Server struct {
 	// Explains, if set, reports whether an entry of the report announces exactly this difference. It is for
 	// statements that Without cannot remove.
 	Explains func(e importer.Entry, d *Difference) bool
+	// Partial, if set, reports whether an entry concerns only one value of its statement. Judge then keeps the
+	// statement, so only Explains can excuse a difference.
+	Partial func(e importer.Entry) bool
 }
 
 // usual returns the reason for an intended difference, or "".

@@ -33,6 +33,7 @@ var headerFields6 = map[string]Term{
 	"pkt .dst":      {sort: dotted6, text: "pkt.dst"},
 	"pkt6 .transid": {sort: whole, text: "pkt.xid"},
 	"pkt6 .msgtype": {sort: kind6, text: "pkt.type"},
+	"pkt6 .mac":     {sort: words, text: "pkt.hardware"}, // Only other servers have this field.
 }
 
 // messageTypes6 maps message type numbers to names.
