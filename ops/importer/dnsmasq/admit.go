@@ -108,7 +108,8 @@ func (t *translator) reportStatic(s *subnet, c *translator) {
 		}
 		if _, never := c.guard(r.Place, r.only, nil); never {
 			t.Say(r.Place, importer.Omitted, "no imported line sets the tag of the range, so its hosts are served "+
-				"without that tag", "if a tag is the name of an interface, run the import on the dnsmasq host with --local")
+				"without that tag",
+				"if a tag is the name of an interface, run the import on the dnsmasq host with --local")
 		}
 	}
 }

@@ -85,6 +85,7 @@ func (t *translator) prepare() {
 	t.defaultBootServer()
 	t.findPerSubnet()
 	t.privateTags()
+	t.findLocalTags(t.hosts, t.subnets)
 	t.index = t.indexOf(t.opts, t.rangeTags)
 	t.defaultsPerSubnet()
 }
@@ -94,7 +95,7 @@ func (t *translator) dhcpv4() {
 	whole := importer.Place{} // The position for defaults.
 	t.out.Set("authoritative", importer.NewTruth(whole, t.authoritative))
 	t.out.Set("match-client-id", importer.NewTruth(whole, !t.byMAC))
-	for _, id := range []string{"client-id", "duid", "hw-address"} { // This is dnsmasq's order.
+	for _, id := range []string{"client-id", "duid", "hw-address", "circuit-id"} { // This is dnsmasq's order.
 		t.out.Add("host-reservation-identifiers", importer.NewText(whole, id))
 	}
 	lifetime(t.out, whole, usualSeconds)
@@ -104,7 +105,6 @@ func (t *translator) dhcpv4() {
 		t.slot(top, bootSlot)
 	}
 	t.placeHosts()
-	t.findLocalTags(t.hosts, t.subnets)
 	t.reportOrder(inOrder(t.subnets))
 	for _, s := range inOrder(t.subnets) {
 		t.subnet(s)

@@ -67,8 +67,9 @@ func (t *translator) assignClasses() (conflicts []listing) {
 func (t *translator) finishClasses(c *translator) {
 	t.ignored(c)
 	for _, l := range c.assignClasses() {
-		t.Say(l.Place, importer.Omitted, "the client has other tags on another link, but here it is in the classes "+
-			"of both links", "set the values in its reservations")
+		t.Say(l.Place, importer.Omitted,
+			"the client has other tags on another link, but here it is in the classes of both links",
+			"set the values in its reservations")
 	}
 }
 

@@ -81,7 +81,8 @@ func (t *translator) hostOptions6(v *importer.Value, h *host, s *subnet, a admis
 		}
 	}
 	for _, p := range picks {
-		l := level{Value: v, tags: slices.Concat([]string{"known"}, h.set, tagsOf(p.span)), when: p.when, inner: true}
+		tags := slices.Concat([]string{"known"}, h.set, tagsOf(p.span))
+		l := level{Value: v, tags: tags, when: p.when, inner: true}
 		if s != nil {
 			l.own = t.own(s)
 		}

@@ -53,7 +53,7 @@ func (t *translator) byOption6(l *line) {
 
 // tags6 converts the tags of DHCPv6 clients to classes.
 type tags6 struct {
-	classes *translator         // has only the rules for DHCPv6, and adds its classes to the DHCPv6 configuration
+	classes *translator         // has only the rules for DHCPv6, and adds its classes to that configuration
 	index   index               // of the DHCPv6 options
 	owners  map[[3]string]*host // the host that applies, by kind of identifier, identifier and link
 	ranges  map[string]bool     // the tags that IPv6 ranges set
@@ -122,7 +122,8 @@ func (s *subnet) alike() bool {
 
 // lacksAny reports whether the condition needs the absence of a tag that only some ranges of the subnet set.
 func (s *subnet) lacksAny(c condition) bool {
-	return !s.alike() && slices.ContainsFunc(s.ranges, func(r *span) bool { return slices.Contains(c, "!"+r.set) })
+	return !s.alike() &&
+		slices.ContainsFunc(s.ranges, func(r *span) bool { return slices.Contains(c, "!"+r.set) })
 }
 
 // setsAny reports whether a range of the subnet sets a tag of the condition.

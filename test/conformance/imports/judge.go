@@ -74,7 +74,8 @@ func (b *Bench) judge(s *Server, c Case, kinds map[string]bool) error {
 
 // unexplained returns the differences that are neither intended nor announced by one of the entries, and adds
 // the kinds of the others to kinds.
-func (s *Server) unexplained(found []Difference, omitted []importer.Entry, kinds map[string]bool) []Difference {
+func (s *Server) unexplained(found []Difference, omitted []importer.Entry, kinds map[string]bool,
+) []Difference {
 	var open []Difference
 	for _, d := range found {
 		explains := func(e importer.Entry) bool { return s.Explains != nil && s.Explains(e, &d) }

@@ -106,8 +106,8 @@ var (
 	places = regexp.MustCompile(`(?m)^\s*(lease-file-name|pid-file-name|interface)\s[^;\n]*;`)
 )
 
-// Kea returns the Server for kea-dhcp4 and kea-dhcp6. To receive relayed DHCPv6 messages, a file must list the
-// interfaces "eth0" and "eth0/2001:db8:67::2".
+// Kea returns the Server for kea-dhcp4 and kea-dhcp6. To receive relayed DHCPv6 messages, a file must list
+// the interfaces "eth0" and "eth0/2001:db8:67::2".
 func Kea() *Server {
 	return &Server{
 		Name: "Kea", File: "kea.conf", Ready: "_STARTED Kea DHCPv", Package: "kea-dhcp4-server",
