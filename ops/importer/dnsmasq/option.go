@@ -109,10 +109,12 @@ func (t *translator) slot(l level, slot uint16) bool {
 		lines = slices.DeleteFunc(lines, func(o *opt) bool { return l.skip.setsAny(o.when) })
 	}
 	joins := slices.ContainsFunc(lines, func(o *opt) bool { return o.inside != 0 })
+	candidates := lines
 	if joins { // A line with more tags comes first, because it includes the sub-options of lines with fewer.
-		slices.SortStableFunc(lines, func(a, b *opt) int { return len(t.open(b, l)) - len(t.open(a, l)) })
+		candidates = append(t.combinations(l, lines), lines...)
+		slices.SortStableFunc(candidates, func(a, b *opt) int { return len(t.open(b, l)) - len(t.open(a, l)) })
 	}
-	list := t.choices(lines, l)
+	list := t.choices(candidates, l)
 	if l.only != nil && !joins && !t.suppressed[slot] {
 		list = throughLast(list, l.only)
 	}
@@ -130,6 +132,40 @@ func (t *translator) slot(l level, slot uint16) bool {
 		earlier = append(earlier, c.guard)
 	}
 	return len(list) > 0 && list[len(list)-1].guard == ""
+}
+
+// combinationsMax is the maximum number of values that combinations adds to a slot.
+const combinationsMax = 32
+
+// combinations returns a line for each set of conditions that a client can meet together, because the client
+// gets the sub-options of all of them. Different vendors, and values of one sub-option, are alternatives.
+func (t *translator) combinations(l level, lines []*opt) (out []*opt) {
+	var all []*opt
+	for _, o := range lines {
+		if o.inside == 0 || len(t.open(o, l)) == 0 {
+			continue
+		}
+		for _, k := range all {
+			when := condition(slices.Compact(slices.Sorted(slices.Values(slices.Concat(k.when, o.when)))))
+			alternative := k.code == o.code || k.vendor != "" && o.vendor != "" && k.vendor != o.vendor
+			opposite := slices.ContainsFunc(when, func(tag string) bool { return slices.Contains(when, "!"+tag) })
+			if alternative || opposite || len(when) <= max(len(k.when), len(o.when)) {
+				continue
+			}
+			if len(out) == combinationsMax {
+				t.Say(o.Place, importer.Omitted, "too many conditions select sub-options, so a client that meets "+
+					"several gets only some of them", "set the option in classes by hand")
+				return out
+			}
+			both := *o
+			both.when = when
+			both.vendor = cmp.Or(o.vendor, k.vendor)
+			out = append(out, &both)
+			all = append(all, &both)
+		}
+		all = append(all, o)
+	}
+	return out
 }
 
 // open returns the tags of a line whose state differs among the clients of a level.

@@ -40,7 +40,7 @@ func (p *caseRun) compare(n int) error {
 // copy for our server requests the address that theirs offered.
 func (p *caseRun) both(draft func() *conformance.Draft, named netip.Addr,
 ) (theirs, ours *conformance.Reply, err error) {
-	if theirs, err = p.wire.Hear(draft(), nil, true); err != nil {
+	if theirs, err = p.wire.Hear(draft(), nil, !p.patient); err != nil {
 		return nil, nil, err
 	}
 	d := draft()
@@ -50,8 +50,8 @@ func (p *caseRun) both(draft func() *conformance.Draft, named netip.Addr,
 	if ours, err = p.node.Hear(d, nil, false); err != nil {
 		return nil, nil, err
 	}
-	if theirs == nil && ours != nil { // Retry, in case their server was only slow.
-		theirs, err = p.wire.Hear(draft(), nil, false)
+	if theirs == nil && ours != nil && !p.patient {
+		err = errSilence
 	}
 	return theirs, ours, err
 }

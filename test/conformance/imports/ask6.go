@@ -19,7 +19,7 @@ const server6, relay6 = "2001:db8:67::2", "2001:db8:67::1"
 // compare6 is compare for a DHCPv6 client.
 func (p *caseRun) compare6(n int) error {
 	c := &p.c.Clients[n]
-	theirs, err := p.wire6.Hear(c.draft6(n, nil, nil), true)
+	theirs, err := p.wire6.Hear(c.draft6(n, nil, nil), !p.patient)
 	if err != nil {
 		return err
 	}
@@ -27,10 +27,8 @@ func (p *caseRun) compare6(n int) error {
 	if err != nil {
 		return err
 	}
-	if theirs == nil && c.isServed(ours) { // Retry, in case their server was only slow.
-		if theirs, err = p.wire6.Hear(c.draft6(n, nil, nil), false); err != nil {
-			return err
-		}
+	if theirs == nil && c.isServed(ours) && !p.patient {
+		return errSilence
 	}
 	offered := leases(theirs)
 	if len(offered) > 0 {

@@ -129,7 +129,14 @@ func (b *Bench) play(s *Server, c Case) ([]Difference, *kea.Imported, error) {
 	if err := p.connect(); err != nil {
 		return nil, in, err
 	}
-	if err := p.round(p.compare, p.compare6); err != nil {
+	err = p.round(p.compare, p.compare6)
+	if errors.Is(err, errSilence) {
+		p.patient = true
+		p.found = nil
+		clear(p.chosen)
+		err = p.round(p.compare, p.compare6)
+	}
+	if err != nil {
 		return nil, in, err
 	}
 	if len(p.chosen) == 0 {
@@ -138,6 +145,10 @@ func (b *Bench) play(s *Server, c Case) ([]Difference, *kea.Imported, error) {
 	err = p.round(p.reverse, p.reverse6)
 	return p.found, in, err
 }
+
+// errSilence ends a round in which only our server has answered a client. On a busy machine their reply may
+// only be late, and the servers have then chosen different addresses, so the round starts again.
+var errSilence = errors.New("their server is silent")
 
 // caseRun is the state of one running case.
 type caseRun struct {
@@ -150,6 +161,8 @@ type caseRun struct {
 	node6  table6.Subject
 	chosen map[int][]netip.Prefix // the addresses and prefixes that their server chose, by client
 	found  []Difference
+	// patient is set after errSilence, so that silence counts only after a longer wait.
+	patient bool
 }
 
 // connect gives the server's host its addresses, and the hardware addresses of relay agents and DHCPv6

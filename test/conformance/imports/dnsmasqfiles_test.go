@@ -166,7 +166,8 @@ func (f *dnsmasqFile) host(n, k int) {
 		words = append(words, "tag:dhcpv6")
 	}
 	if f.six && f.oneIn(2) {
-		words = append(words, fmt.Sprintf("[%s::%d:%d]", f.oneOf(fmt.Sprint("2001:db8:", link), ""), block, last))
+		// An address without a prefix is outside the pools, because dnsmasq would also give it to other clients.
+		words = append(words, f.oneOf(fmt.Sprintf("[2001:db8:%d::%d:%d]", link, block, last), fmt.Sprintf("[::%d]", last)))
 	}
 	words = append(words, f.maybe(3, fmt.Sprintf("name%d-%d", n, k)), f.maybe(5, f.oneOf("45m", "infinite")),
 		f.maybe(7, "ignore"))
