@@ -308,17 +308,33 @@ func (r *restorer) take(name string, payload []byte) error {
 	case r.settled < len(settled) && name == settled[r.settled].name:
 		settled[r.settled].parse(r.state, &p)
 		r.settled++
-	case name == leasesSection && r.settled == len(settled):
-		r.takeLeases(&p)
-	case name == zonesSection && r.settled == len(settled):
+	case known(name):
+		return errors.New("out of order")
+	case !r.takeLater(name, &p):
+		return errors.New("unknown section, written by a later release")
+	case r.settled < len(settled):
+		return errors.New("out of order")
+	}
+	if p.err == nil && len(p.rest) > 0 {
+		p.err = fmt.Errorf("%d extra bytes at the end", len(p.rest))
+	}
+	return p.err
+}
+
+// takeLater loads a section that follows those of snapshotSections, and reports whether it knows the name.
+func (r *restorer) takeLater(name string, p *parser) bool {
+	switch name {
+	case leasesSection:
+		r.takeLeases(p)
+	case zonesSection:
 		r.state.zones.ZoneStates = p.zones()
-	case name == namesSection && r.settled == len(settled):
+	case namesSection:
 		for len(p.rest) > 0 && p.err == nil {
 			r.state.zones.Put(p.record())
 		}
-	case name == reservedSection && r.settled == len(settled):
+	case reservedSection:
 		r.state.reservations.SetCounters(p.uvarint(), p.uvarint())
-	case name == recordsSection && r.settled == len(settled):
+	case recordsSection:
 		for len(p.rest) > 0 && p.err == nil {
 			if record, err := reservation.Parse(p.take(p.uvarint())); err != nil {
 				p.fail(err)
@@ -326,47 +342,37 @@ func (r *restorer) take(name string, payload []byte) error {
 				r.state.reservations.Put(record)
 			}
 		}
-	case name == receiversSection && r.settled == len(settled):
+	case receiversSection:
 		r.state.receivers = p.receivers()
-	case name == sourcesSection && r.settled == len(settled):
+	case sourcesSection:
 		r.state.sources = p.sources()
-	case name == datedSection && r.settled == len(settled):
+	case datedSection:
 		r.state.dated = clockAnchor{lease.Instant(p.varint()), p.varint()}
-	case name == predecessorSection && r.settled == len(settled):
-		r.state.recovery.predecessor = parsePredecessor(&p)
-	case name == cautionSection && r.settled == len(settled):
-		r.state.recovery.caution = parseCaution(&p)
-	case name == authoritySection && r.settled == len(settled):
+	case predecessorSection:
+		r.state.recovery.predecessor = parsePredecessor(p)
+	case cautionSection:
+		r.state.recovery.caution = parseCaution(p)
+	case authoritySection:
 		r.state.identity.second = secondAuthority{p.octets(), p.octets()}
-	case name == endedSection && r.settled == len(settled):
+	case endedSection:
 		r.state.ended = p.ended()
-	case name == ticketSection && r.settled == len(settled):
-		r.state.arbitration = parseArbitration(&p)
-	case name == calendarSection && r.settled == len(settled):
+	case ticketSection:
+		r.state.arbitration = parseArbitration(p)
+	case calendarSection:
 		r.state.calendar = lease.ParseCalendar(p.varint)
-	case name == diffsSection && r.settled == len(settled):
-		parseDiffs(r.state, &p)
-	case name == filesSection && r.settled == len(settled):
-		r.state.lastFiles = parseLastFiles(&p)
-	case name == syncSection && r.settled == len(settled):
-		r.state.sync = parseSync(&p)
-	case name == endSection && r.settled == len(settled):
+	case diffsSection:
+		parseDiffs(r.state, p)
+	case filesSection:
+		r.state.lastFiles = parseLastFiles(p)
+	case syncSection:
+		r.state.sync = parseSync(p)
+	case endSection:
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
-	case slices.Contains([]string{
-		ticketSection,
-		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
-		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, diffsSection,
-		cautionSection, filesSection, syncSection, endSection,
-	}, name) || known(name):
-		return errors.New("out of order")
 	default:
-		return errors.New("unknown section, written by a later release")
+		return false
 	}
-	if p.err == nil && len(p.rest) > 0 {
-		p.err = fmt.Errorf("%d extra bytes at the end", len(p.rest))
-	}
-	return p.err
+	return true
 }
 
 func known(name string) bool {

@@ -109,7 +109,8 @@ func (r *receiver) read() (int, error) {
 	var n uintptr
 	var errno syscall.Errno
 	err := r.conn.Read(func(fd uintptr) bool {
-		n, _, errno = unix.RawSyscall6(unix.SYS_RECVMMSG, fd, uintptr(unsafe.Pointer(&r.headers)), batchMax, 0, 0, 0)
+		n, _, errno = unix.RawSyscall6(unix.SYS_RECVMMSG, fd,
+			uintptr(unsafe.Pointer(&r.headers)), batchMax, 0, 0, 0)
 		return errno != unix.EAGAIN
 	})
 	if err != nil {

@@ -62,7 +62,7 @@ func (v *validator) joinedNames(options string, o *OptionValue) {
 // isName reports whether text stands in the place of a domain name in value, which is the value of o. Only
 // the encoder knows the type of each field and sub-option, so isName offers it two names in that place.
 func (o *OptionValue) isName(value any, text string) bool {
-	trial, _ := placeholder.MapTexts(value, func(other string) (string, error) { // The function returns no error.
+	trial, _ := placeholder.MapTexts(value, func(other string) (string, error) { // It returns no error.
 		if other == text {
 			return "one two", nil
 		}

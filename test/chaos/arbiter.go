@@ -32,17 +32,21 @@ func (p *pair) faultsOf(ctx context.Context, n *lab.Node) []pairFault {
 		{"is cut off", cut(lab.Cut{What: lab.Peers}), heal},
 		{"cannot call", cut(lab.Cut{What: lab.Calls, Out: true}), heal},
 		{"loses packets", cut(lab.Cut{What: lab.Peers, Percent: 60}), heal},
-		{"stops behind a cut", func() error { return errors.Join(cut(lab.Cut{What: lab.Peers})(), n.Terminate(ctx)) },
-			func() error { return errors.Join(heal(), n.Start()) }},
+		{
+			"stops behind a cut",
+			func() error { return errors.Join(p.Partition(ctx, n.Index, lab.Peers), n.Terminate(ctx)) },
+			func() error { return errors.Join(heal(), n.Start()) },
+		},
 	}
 }
 
-// arbitrate breaks the nodes of a pair, their line and their arbiter for the time of the run. Half of the
-// clients reach only one node each. Nobody takes over by hand, and the pair must become whole after each fault.
+// arbitrate breaks the nodes of a pair, their line and their arbiter for the time of the run. Most
+// clients reach only one node. Nobody takes over by hand, and the pair must become whole after each fault.
 func (p *pair) arbitrate(ctx context.Context, o options) error {
 	dice := diceOf(o.seed, 7)
 	everyRelay := []int{0, 1, 2}
-	p.load.Add(load.Group{Clients: 15, Via: everyRelay, Plan: load.Plan{RenewAfter: 4 * time.Second, Hurries: true}})
+	stays := load.Plan{RenewAfter: 4 * time.Second, Hurries: true}
+	p.load.Add(load.Group{Clients: 15, Via: everyRelay, Plan: stays})
 	for end := p.now() + o.time; p.now() < end; {
 		if err := p.whole(ctx); err != nil {
 			return err

@@ -89,8 +89,8 @@ func (p *pair) play(ctx context.Context, faults func(context.Context) error) err
 	return err
 }
 
-// outages lets one of two nodes take over twice: after the other has failed, and from an old image of its disk
-// after both have failed.
+// outages lets one of two nodes take over twice: after the other has failed, and from an old image of its
+// disk after both have failed.
 func (p *pair) outages(ctx context.Context) error {
 	first, second := p.Node(1), p.Node(2)
 	image := filepath.Join(first.Dir, "image")

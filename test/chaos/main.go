@@ -6,8 +6,8 @@
 // Read the files in this order: plan.go derives the schedule from the seed; experiment.go injects and repairs
 // the faults; strikes*.go define the faults; judge.go checks leases and nodes, and liveness.go the waits
 // of new clients; admins.go and model.go are the administrators and the model of their API. halves.go
-// is a short run of its own, in which one of two nodes takes over. With -only arbiter, arbiter.go breaks a pair
-// that takes over by itself.
+// is a short run of its own, in which one of two nodes takes over. With -only arbiter, arbiter.go breaks
+// a pair that takes over by itself.
 //
 // The seed reproduces the schedule but not the outcome, because the processes run in real time. The exit code
 // is 1 if any guarantee was violated.
