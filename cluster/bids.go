@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"port67/cluster/policy/arbitration"
 	"port67/cluster/takeover"
 	"port67/internal/feature"
@@ -20,7 +22,7 @@ func (t *tickets) takeOver(ctx context.Context, attempt arbitration.Attempt) {
 	n := t.n
 	terms := takeover.Terms{Automatic: true, Holds: func() bool {
 		leaving := n.restarts.stopping.Load() || n.drainCause(n.id) == storage.DrainForRemoval
-		return attempt.Holds(t.now(), t.inLog(), leaving)
+		return attempt.Holds(t.now(), t.leaderless(), t.inLog(), leaving)
 	}}
 	if _, err := n.taker.TakeOver(ctx, redundancy.TakeOverRequest{ValidateOnly: true}, terms); err != nil {
 		n.perMinute.Info("no automatic take-over", "error", err)
@@ -87,11 +89,17 @@ func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequ
 	default:
 		verdict = t.bid(ctx, log.Ticket)
 	}
-	leaderless := min(time.Since(t.started), time.Since(t.n.raft.LastContact()))
-	byHand := arbitration.ByHand(log, verdict, leaderless, t.otherName())
+	other := t.otherName()
+	byHand := arbitration.ByHand(log, verdict, t.leaderless(), other)
 	terms := takeover.Terms{Doubt: byHand.Doubt, Lasting: byHand.Lasting}
-	if log.Ticket != "" && byHand.Doubt == "" {
-		terms.Holds = func() bool { return t.inLog().Has(log.Ticket) }
+	if byHand.Wait == 0 && (log.Ticket != "" || t.arbiter != nil) { // The line may heal for a moment.
+		terms.Holds = func() bool {
+			now, counts := t.inLog(), verdict
+			if now.Ticket != log.Ticket {
+				counts = arbitration.Unknown
+			}
+			return byHand.Covers(arbitration.ByHand(now, counts, t.leaderless(), other))
+		}
 	}
 	request.ValidateOnly = request.ValidateOnly || byHand.Wait > 0
 	t.bidding.Lock()
@@ -99,6 +107,11 @@ func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequ
 	result, err := t.n.taker.TakeOver(ctx, request, terms)
 	result.Wait = byHand.Wait
 	return result, err
+}
+
+// leaderless returns the time since this node last followed or led, or since it started.
+func (t *tickets) leaderless() time.Duration {
+	return min(time.Since(t.started), time.Since(t.n.raft.LastContact()))
 }
 
 // inLog returns the tickets in this node's log. An unreadable entry may be one that withdraws the ticket.
@@ -113,16 +126,56 @@ func (t *tickets) inLog() (log arbitration.Log) {
 		return log
 	}
 	committed := max(n.taker.Committed(), n.raft.CommitIndex())
-	last, err := n.data.store.LastIndex()
-	for index := applied + 1; index <= last && err == nil; index++ {
-		var entry storage.Entry
-		entry, err = n.storedEntry(index)
-		for _, c := range entry.Commands {
-			if set, ok := storage.Bare(c).(storage.SetTicket); ok {
-				log = log.Add(set.Ticket, index <= committed)
-			}
+	t.scanning.Lock()
+	defer t.scanning.Unlock()
+	err := t.scanned.extend(n, applied)
+	for _, e := range t.scanned.entries {
+		if e.index > applied {
+			log = log.Add(e.ticket, e.index <= committed)
 		}
 	}
 	log.Open = log.Open || err != nil
 	return log
+}
+
+// logScan remembers the tickets in the entries after from, up to last. A take-over asks for them at every Raft
+// call, and a node that has just started has applied none of its log.
+type logScan struct {
+	from, last, lastTerm uint64
+	entries              []ticketEntry
+}
+
+type ticketEntry struct {
+	index  uint64
+	ticket string
+}
+
+// extend makes s cover all entries after applied.
+func (s *logScan) extend(n *Node, applied uint64) error {
+	var l raft.Log
+	if applied < s.from || applied >= s.last || n.data.store.GetLog(s.last, &l) != nil || l.Term != s.lastTerm {
+		*s = logScan{from: applied, last: applied}
+	}
+	last, err := n.data.store.LastIndex()
+	if err != nil || last <= s.last {
+		return err
+	}
+	// The term is read first, so that the next call notices if a leader replaces entries meanwhile.
+	if err := n.data.store.GetLog(last, &l); err != nil {
+		return err
+	}
+	var found []ticketEntry
+	for index := s.last + 1; index <= last; index++ {
+		entry, err := n.storedEntry(index)
+		if err != nil {
+			return err
+		}
+		for _, c := range entry.Commands {
+			if set, ok := storage.Bare(c).(storage.SetTicket); ok {
+				found = append(found, ticketEntry{index, set.Ticket})
+			}
+		}
+	}
+	*s = logScan{from: s.from, last: last, lastTerm: l.Term, entries: append(s.entries, found...)}
+	return nil
 }

@@ -173,6 +173,7 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 			return waitFuture(ctx, n.raft.DemoteVoter(raft.ServerID(id), 0, enqueueMax))
 		},
 		Configuration: func() string { return fmt.Sprint(n.raft.changed.Load(), n.raft.servers()) },
+		Ticket:        n.ticket,
 		Recheck:       func() { n.port.Recheck() },
 		Save:          func(b []byte) error { return n.data.folder.WriteFile(fileTakeOver, b) },
 	}, saved)

@@ -32,6 +32,9 @@ type tickets struct {
 	// bidding is held during a take-over, so that a person and this node do not begin two.
 	bidding chanlock.Mutex
 
+	scanning sync.Mutex
+	scanned  logScan
+
 	mu    sync.Mutex
 	judge arbitration.Judge
 	// shown is the judge at the end of the last round, so that no status shows a ticket that is half replaced.
@@ -45,6 +48,12 @@ func newTickets(n *Node, a arbiter.Arbiter) *tickets {
 	}
 	t.shown.Store(new(arbitration.Judge))
 	return t
+}
+
+// ticket returns the ticket of the state.
+func (n *Node) ticket() (ticket string) {
+	n.Read(func(v storage.View) { ticket = v.Ticket() })
+	return ticket
 }
 
 // withJudge calls f with the judge.
@@ -99,8 +108,7 @@ func (t *tickets) step(ctx context.Context) bool {
 
 func (t *tickets) facts() arbitration.Facts {
 	n := t.n
-	f := arbitration.Facts{Now: t.now(), HasArbiter: t.arbiter != nil}
-	n.Read(func(v storage.View) { f.Ticket = v.Ticket() })
+	f := arbitration.Facts{Now: t.now(), HasArbiter: t.arbiter != nil, Ticket: n.ticket()}
 	if !f.HasArbiter && f.Ticket == "" {
 		return f
 	}
@@ -203,7 +211,7 @@ func (t *tickets) without(ctx context.Context, change func() error) error {
 	}
 	t.issuing.Lock()
 	defer t.issuing.Unlock()
-	if t.arbiter != nil || t.facts().Ticket != "" {
+	if t.arbiter != nil || t.n.ticket() != "" {
 		if err := t.withdraw(ctx, false); err != nil {
 			return err
 		}

@@ -51,6 +51,8 @@ type Options struct {
 	Voters func() map[storage.NodeID]bool
 	// Configuration returns that entry as a text, which differs after each change.
 	Configuration func() string
+	// Ticket returns the ticket of the state.
+	Ticket func() string
 	// Committed returns an index that is known to be committed, given that floor is. settled is true if no later
 	// entry changes the members.
 	Committed func(floor uint64) (index uint64, settled bool)
@@ -98,7 +100,7 @@ type Taker struct {
 	o      Options
 	record atomic.Pointer[peerv1.TakeOverRecord] // as on the disk; replaced, never modified
 	armed  atomic.Pointer[arming]                // nil unless a take-over is running
-	saved  atomic.Value                          // of string: the configuration that record covers
+	saved  atomic.Value                          // of string: the result of covered that record covers
 	wake   chan struct{}                         // capacity 1
 	mu     sync.Mutex                            // held while record or armed change
 
@@ -176,8 +178,10 @@ func (t *Taker) plan(ctx context.Context,
 	if why != "" {
 		return nil, plan, nil, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
+	doubt := t.Doubt()
 	request := &peerv1.TakeOverRequest{Claim: t.newClaim()}
-	request.Claim.Positions, request.Claim.Doubt = []*peerv1.HighWaterMark{t.o.Position()}, t.Doubt()
+	request.Claim.Positions = []*peerv1.HighWaterMark{t.o.Position()}
+	request.Claim.Doubt = doubt
 	claimant, _ := t.claimant()
 	request.Claim.Lasting = claimant != "" // A sign from clients is only a guess.
 	for i := range site.Members {
@@ -273,10 +277,7 @@ func (t *Taker) addTerms(claim *peerv1.TakeOverClaim, terms Terms) error {
 	claim.Automatic = terms.Automatic
 	claim.Doubt = cmp.Or(terms.Doubt, claim.GetDoubt())
 	claim.Lasting = claim.GetLasting() || terms.Lasting
-	switch {
-	case !terms.hold():
-		return fmt.Errorf("%w: the ticket has changed or run out, or this node is leaving", storage.ErrRefused)
-	case terms.Automatic && claim.GetDoubt() != "":
+	if terms.Automatic && claim.GetDoubt() != "" {
 		return fmt.Errorf("%w: %s", storage.ErrRefused, claim.GetDoubt())
 	}
 	return nil
@@ -359,6 +360,12 @@ func (t *Taker) join(ctx context.Context, in *peerv1.TakeOverRequest, terms Term
 		!slices.Equal(own.GetClaim().GetAbsent(), in.GetClaim().GetAbsent()):
 		return nil, fmt.Errorf("%w: it sees other voters, or reaches other nodes: compare dhcpctl cluster status "+
 			"on both nodes", storage.ErrRefused)
+	case !terms.hold(): // A claim that leads to nothing could stop both nodes, if the other one takes over.
+		return nil, fmt.Errorf("%w: the ticket has changed or run out, or this node has just had a leader, or is "+
+			"leaving", storage.ErrRefused)
+	case terms.Holds != nil && !proto.Equal(in.GetClaim().GetPositions()[0], t.o.Position()):
+		// The other node would take the claim for that of a node which has lost data, and stop.
+		return nil, fmt.Errorf("%w: the other node has answered meanwhile", storage.ErrRefused)
 	case in.GetValidateOnly():
 		return own.GetClaim(), nil
 	}
@@ -410,16 +417,18 @@ func (t *Taker) Run(ctx context.Context) error {
 				t.Meet(n.ID, theirs)
 			}
 		}
-		now, saved := t.o.Configuration(), t.Saved()
+		now, saved := t.covered(), t.Saved()
 		if (!saved || t.record.Load().GetClaim() != nil) && t.review(!saved, t.overClaim(ctx)) {
 			t.saved.Store(now)
 		}
 	}
 }
 
-// Saved reports whether the record covers the latest change of the members, so that this node could take over
-// after a restart.
-func (t *Taker) Saved() bool { return t.saved.Load() == t.o.Configuration() }
+// Saved reports whether the record covers the latest change of the members and of the ticket, so that this node
+// could take over at once after a restart.
+func (t *Taker) Saved() bool { return t.saved.Load() == t.covered() }
+
+func (t *Taker) covered() string { return t.o.Configuration() + t.o.Ticket() }
 
 // complete takes the vote from the absent voter as soon as this node leads.
 func (t *Taker) complete(ctx context.Context) {

@@ -186,6 +186,9 @@ func (j *Judge) Checked(now time.Duration, r Report) {
 	if r.canWin(r.Ticket) {
 		j.dueAt = now + checkEvery
 	}
+	if j.quorate && r.canWin(j.lost) { // The other value came from a wrong arbiter, so the leader keeps the ticket.
+		j.lost = ""
+	}
 }
 
 // Report returns the result of the last check.

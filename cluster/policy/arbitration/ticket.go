@@ -65,10 +65,14 @@ type Attempt struct {
 	Deadline time.Duration // Judge.Deadline
 }
 
-// Holds reports whether a node may bid, and whether it may go on with its take-over after a win. leaving is
-// true if the node is stopping or being removed.
-func (a Attempt) Holds(now time.Duration, log Log, leaving bool) bool {
-	return log.Has(a.Ticket) && !leaving && now <= a.Deadline
+// leaderSilentFor is the least time since a leader's last call. A leader that this node cannot call may still
+// call this node, and then serves with a quorum.
+const leaderSilentFor = time.Second
+
+// Holds reports whether a node may bid, and whether it may go on with its take-over after a win. leaderless is
+// as in ByHand, and leaving is true if the node is stopping or being removed.
+func (a Attempt) Holds(now, leaderless time.Duration, log Log, leaving bool) bool {
+	return log.Has(a.Ticket) && !leaving && leaderless >= leaderSilentFor && now <= a.Deadline
 }
 
 // Terms are the conditions for a take-over by hand.
@@ -76,6 +80,11 @@ type Terms struct {
 	Wait    time.Duration // until the other node cannot take over by itself any more
 	Doubt   string        // why a recovery begins; empty: the arbiter gives no reason
 	Lasting bool          // the return of the other node does not end that recovery
+}
+
+// Covers reports whether a take-over on the terms t may go on if the terms would now be later.
+func (t Terms) Covers(later Terms) bool {
+	return later.Wait == 0 && (later.Doubt == "" || t.Doubt != "")
 }
 
 // ByHand returns the terms after a bid for the ticket of log. leaderless is the time since this node last had
