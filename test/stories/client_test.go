@@ -33,6 +33,8 @@ type client struct {
 	ignoresPings bool
 	// only is the node that its next messages reach, or the zero Addr for all nodes.
 	only netip.Addr
+	// side is the only node that its relay agent ever reaches, or the zero Addr.
+	side netip.Addr
 	// missesReply is set if the last reply of its next exchange is lost.
 	missesReply bool
 	// boots is set while it asks in INIT-REBOOT, or with a CONFIRM.

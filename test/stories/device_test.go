@@ -19,9 +19,13 @@ func (w *world) switchOnClients() {
 	if w.empty {
 		return
 	}
+	if w.rivals {
+		w.switchOnRivals()
+		return
+	}
 	if w.office == nil {
 		for range 13 {
-			go w.sendVisitors(crowded, false)
+			go w.sendVisitors(crowded, false, netip.Addr{})
 		}
 		for range 2 {
 			go w.newClient(calm).live(math.MaxInt)
@@ -32,16 +36,17 @@ func (w *world) switchOnClients() {
 		c.switchOn()
 	}
 	for i := range 9 {
-		go w.sendVisitors(officeLink, i >= 6)
+		go w.sendVisitors(officeLink, i >= 6, netip.Addr{})
 	}
 	go w.office.administer()
 }
 
 // sendVisitors lets one visitor follow another. Each uses its last lease until that lease ends.
-func (w *world) sendVisitors(link byte, six bool) {
+func (w *world) sendVisitors(link byte, six bool, side netip.Addr) {
 	for {
 		c := w.newClient(link)
 		c.six = six
+		c.side = side
 		c.live([]int{0, 0, 1, 2, 6, 12}[c.chance.IntN(6)])
 		if !six && c.chance.IntN(3) == 0 {
 			// A second DHCP client on the device gets a short lease, of which the first client knows nothing.
@@ -66,8 +71,8 @@ func (c *client) live(rounds int) {
 		if c.missesReply {
 			c.w.log.Info("MISSES the last reply of its next exchange", "client", c.card.String())
 		}
-		c.only = netip.Addr{}
-		if lossy && c.chance.IntN(3) == 0 {
+		c.only = c.side
+		if lossy && !c.side.IsValid() && c.chance.IntN(3) == 0 {
 			c.only = c.w.machines[c.chance.IntN(3)].address
 		}
 		if c.six {

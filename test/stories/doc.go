@@ -4,9 +4,12 @@
 //	whole_test.go    the tests and their flags; each world has its own process
 //	evidence_test.go the log of a world, and the files that a failure leaves
 //	draw_test.go     a seed draws a story
+//	drawpair_test.go a seed draws a story of two nodes with an arbiter
 //	story_test.go    the steps of a story, and the player
 //	operator_test.go the steps that are commands of an operator
 //	alarms_test.go   the steps that expect alarms and readiness
+//	pair_test.go     the steps and the judge for a pair with an arbiter
+//	arbiter_test.go  the arbiter in memory, and its faults
 //	machine_test.go  machines, their disks and their processes
 //	host_test.go     a machine as the host of package node
 //	network_test.go  TCP in memory

@@ -12,13 +12,15 @@ import (
 // nothing that safety.md excepts. An episode that does not suit the cluster writes nothing.
 type author struct {
 	*rand.Rand
-	lines    []string
-	waited   time.Duration
-	nodes    []string // the members, in a new order for each episode
-	delay    time.Duration
-	short    bool          // all leases are short, so a story can wait for the end of a recovery
-	reverted bool          // a node can rejoin only once per hour
-	office   time.Duration // the longest lease in the office
+	lines       []string
+	waited      time.Duration
+	nodes       []string // the members, in a new order for each episode
+	delay       time.Duration
+	short       bool          // all leases are short, so a story can wait for the end of a recovery
+	reverted    bool          // a node can rejoin only once per hour
+	office      time.Duration // the longest lease in the office
+	arbiter     bool
+	unfinalized bool
 }
 
 func draw(seed uint64) string {
@@ -31,6 +33,10 @@ func draw(seed uint64) string {
 	a.say("delay", a.delay.String())
 	if a.short {
 		a.say("lease 10s")
+	}
+	a.arbiter = len(a.nodes) == 2 && seed%3 == 0
+	if a.arbiter {
+		a.say("use-arbiter")
 	}
 	episodes := []func(){
 		a.turmoil, a.turmoil, a.turmoil, a.partition, a.restarts, a.maintenance, a.growth, a.removal,
@@ -275,6 +281,10 @@ func (a *author) takeOver() {
 	}
 	a.wait(2*time.Second, 3*time.Second) // The nodes store that the list of members is committed.
 	fault := pick(a, "crash", "kill", "cut")
+	if a.arbiter { // Otherwise the other half could win.
+		a.say("arbiter down", there...)
+		defer a.say("arbiter works", there...)
+	}
 	a.say(fault, there...)
 	if a.oneIn(2) {
 		a.say(a.death(), here...)

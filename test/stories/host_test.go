@@ -29,6 +29,7 @@ type process struct {
 
 	signals chan os.Signal
 	cancel  context.CancelFunc
+	dead    <-chan struct{} // closed by cancel
 	exited  chan struct{}
 }
 
@@ -50,6 +51,14 @@ func (p *process) adapt(o cluster.Options) cluster.Options {
 	o.Timing = cluster.Timing{PromoteAfter: 3 * time.Second, DiskTest: -1, RoundTrip: o.Timing.RoundTrip}
 	o.LogLimits.Entries = 64
 	o.Space = p.m.space
+	if w := p.m.w; w.arbiter != nil && w.level == 0 && !p.m.spare {
+		o.Arbiter = caller{w.arbiter, p.m, p.dead}
+		servedElsewhere := o.ServedElsewhere
+		o.ServedElsewhere = func() bool {
+			p.m.stallIfDue()
+			return servedElsewhere != nil && servedElsewhere()
+		}
+	}
 	return o
 }
 

@@ -32,6 +32,13 @@ type machine struct {
 
 	losesReplies, unplugged atomic.Bool // faults of its link to the clients
 	diskFull                atomic.Bool // other files leave too little space for new leases
+	frozen                  atomic.Bool
+
+	stallAt atomic.Int32 // beforeClaim or beforeSave from the step stall to wake, otherwise 0
+	stallIn atomic.Int32 // the number of calls of stallIfDue until one stalls; 0: none does
+
+	stopping       bool // from the step stop to the next start
+	mayHaveYielded bool // from the step stop to reunite, because the partner may have taken its vote
 }
 
 // newMachine returns an empty machine. Its ports have a link-local address without a zone, so the kernel
@@ -70,6 +77,7 @@ func (m *machine) start() error {
 			return errors.New("the last process does not exit")
 		}
 	}
+	m.stopping = false
 	built := make(chan struct{})
 	go m.run(sync.OnceFunc(func() { close(built) }))
 	<-built
@@ -81,6 +89,7 @@ func (m *machine) run(built func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	next := &process{m: m, signals: make(chan os.Signal, 2), cancel: cancel, exited: make(chan struct{})}
+	next.dead = ctx.Done()
 	defer close(next.exited)
 	var current *process
 	err := node.Run(ctx, node.Options{
@@ -111,6 +120,8 @@ func (m *machine) stop() error {
 	if p == nil {
 		return errDown
 	}
+	m.stopping = true
+	m.mayHaveYielded = true
 	p.signals <- syscall.SIGTERM
 	return nil
 }
@@ -145,6 +156,7 @@ func (m *machine) mend() {
 	m.losesReplies.Store(false)
 	m.unplugged.Store(false)
 	m.diskFull.Store(false)
+	m.frozen.Store(false)
 	_ = syscall.Rmdir(m.blockedFile()) // It exists only after blockFile.
 }
 

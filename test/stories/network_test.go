@@ -28,7 +28,9 @@ type network struct {
 	cuts  int
 	// rejected holds the pairs of addresses between which a firewall answers each packet with a reset.
 	rejected map[[2]string]bool
-	conns    map[*conn]bool // the ends that are not closed
+	// blocked holds the callers and the called addresses between which a firewall drops all packets.
+	blocked map[[2]string]bool
+	conns   map[*conn]bool // the ends that are not closed
 }
 
 // cut puts addresses on a side of their own.
@@ -46,6 +48,14 @@ func (n *network) mend() {
 	defer n.mu.Unlock()
 	clear(n.sides)
 	clear(n.rejected)
+	clear(n.blocked)
+}
+
+// block drops the packets of the connections that one address makes to another, until mend.
+func (n *network) block(from, to string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.blocked[[2]string{from, to}] = true
 }
 
 // reject ends the connections between two addresses, and refuses new ones until mend.
@@ -124,7 +134,7 @@ func (p *port) dial(ctx context.Context, addr string) (net.Conn, error) {
 	for wait := 2 * p.n.delay; wallclock.Sleep(ctx, wait); wait = time.Second {
 		p.n.mu.Lock()
 		to := p.n.ports[addr]
-		reached := p.reaches(to)
+		reached := p.reaches(to) && !p.n.blocked[[2]string{p.addr, addr}]
 		refused := p.refuses || reached && (to.refuses || p.n.rejected[[2]string{p.addr, addr}])
 		p.n.mu.Unlock()
 		if refused {
@@ -152,6 +162,8 @@ func (p *port) connect(to *port) (near, far *conn) {
 	near = newConn(p)
 	far = newConn(to)
 	near.peer, far.peer = far, near
+	near.route = [2]string{p.addr, to.addr}
+	far.route = near.route
 	p.n.conns[near] = true
 	p.n.conns[far] = true
 	return near, far
@@ -161,7 +173,8 @@ func (p *port) connect(to *port) (near, far *conn) {
 type conn struct {
 	*port
 	peer     *conn
-	unsent   [][]byte // an empty segment is a FIN
+	route    [2]string // the caller and the called address
+	unsent   [][]byte  // an empty segment is a FIN
 	received bytes.Buffer
 	ended    error // what Read returns after the received data
 	deadline time.Time
@@ -175,6 +188,8 @@ func newConn(p *port) *conn {
 	c.after(ackTimeout, func() { c.keepAlive(false) })
 	return c
 }
+
+func (c *conn) reaches(to *port) bool { return c.port.reaches(to) && !c.n.blocked[c.route] }
 
 // after calls f later, with the mutex held.
 func (c *conn) after(d time.Duration, f func()) *time.Timer {

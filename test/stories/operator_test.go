@@ -27,11 +27,13 @@ import (
 const patience = time.Minute
 
 // insist repeats a command until it succeeds. The last attempt may finish, so that its error names the cause.
-func insist(command func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience+time.Second)
+func insist(command func(context.Context) error) error { return insistFor(patience, command) }
+
+func insistFor(limit time.Duration, command func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit+time.Second)
 	defer cancel()
 	for began := time.Now(); ; pass(230 * time.Millisecond) {
-		if err := command(ctx); err == nil || time.Since(began) >= patience {
+		if err := command(ctx); err == nil || time.Since(began) >= limit {
 			return err
 		}
 	}
@@ -169,8 +171,26 @@ func (m *machine) beginRemoval() error {
 	})
 }
 
-func (m *machine) takeOver() error {
-	return insist(func(ctx context.Context) error {
+// askRemoval asks for a removal once, and does not wait.
+func (m *machine) askRemoval() error {
+	m.leaving.Store(true)
+	return m.w.onLeader(func(_ context.Context, p *process) error {
+		go p.remove(context.Background(), m.name)
+		return nil
+	})
+}
+
+// takeOver insists on a take-over, unless the node has done one by itself.
+func (m *machine) takeOver() error { return m.takeOverWithin(pairPatience) }
+
+// takeOverAtOnce requires that the command does not wait for the other node to stop asking.
+func (m *machine) takeOverAtOnce() error { return m.takeOverWithin(servedWithin) }
+
+func (m *machine) takeOverWithin(limit time.Duration) error {
+	return insistFor(limit, func(ctx context.Context) error {
+		if m.w.arbiter != nil && m.leads() && m.isOnlyVoter() {
+			return nil
+		}
 		return m.running.Load().call(func(conn *grpc.ClientConn) error {
 			_, err := adminv1.NewClusterServiceClient(conn).TakeOver(ctx, &adminv1.TakeOverRequest{})
 			return err

@@ -154,6 +154,10 @@ func (w *world) config(p plan) (*config.Config, string) {
 		source += fmt.Sprintf(pingedText, racks, seconds(w.office.lease))
 		source += fmt.Sprintf(pingedText, walled, seconds(w.office.lease))
 	}
+	if w.rivals {
+		source += tenantSubnets(quiet, 250, pairLease)
+		source += tenantSubnets(tight, 15, 10*time.Second)
+	}
 	source += fmt.Sprintf(subnetText, "10.1.0.0/24", "10s", "10.1.0.10-10.1.0.21", "")
 	source += fmt.Sprintf(subnetText, "10.2.0.0/24", w.lease, "10.2.0.10-10.2.0.99", "")
 	source += p.classText()

@@ -29,7 +29,7 @@ import (
 //	empty       there are no clients, except those that later steps switch on
 //	wait 2s
 //	cut n1 n2   separates these machines from the others, but not from the clients
-//	mend        ends all cuts, and the faults lose-replies, unplug, block-file and fill-disk
+//	mend        ends all cuts, and the faults lose-replies, unplug, freeze, block-file and fill-disk
 //	settle      waits until the cluster is healthy
 //	newcomer    a new client must get an address
 //	reuse       waits until some address has changed hands
@@ -85,6 +85,24 @@ import (
 //	false-sign    new clients only pretend that to the node without a quorum. This step needs tenants
 //	crash-others  crashes all nodes but the one that is cut off
 //
+// These steps are for n1 and n2 as a pair. They need use-arbiter, which must precede found, as rivals must:
+//
+//	use-arbiter         the nodes have an arbiter, unless the step level makes them old. They must never both
+//	                    serve alone with open pools
+//	rivals              replaces the clients with some of both families on each side, which compete for small
+//	                    pools. The steps tenant and renews then need no office
+//	arbiter down n1     a fault of arbiter_test.go begins between these machines and the arbiter
+//	arbiter returns 9s  all these faults end after this time
+//	arbiter erased      the arbiter loses its value
+//	block n1 n2         drops the connections that n1 makes to n2, until mend
+//	stall n1            after its next win, the node does not go on with its take-over until wake n1
+//	upgrade, finalize   nodes start with the newest level from now on; the operator raises the cluster's level
+//	reunite             ends all faults, starts or replaces the nodes that are down, and waits for open pools
+//	protected           within two minutes, every status rightly says that the pair survives either loss
+//	warned n1           within two minutes, every status says that exactly these nodes cannot win
+//	served              new clients of both families must get addresses within 10 s
+//	no-take-over        no node has taken over automatically so far
+//
 // machineSteps are the other steps. They apply to each named machine in turn.
 var machineSteps = map[string]func(*machine) error{
 	"witness":          func(m *machine) error { m.settings.Witness = true; return nil },
@@ -116,6 +134,17 @@ var machineSteps = map[string]func(*machine) error{
 	"restore":          (*machine).restore, // from the last back-up or salvage
 	"take-image":       (*machine).takeImage,
 	"boot-image":       (*machine).bootImage,
+	"freeze":           (*machine).freeze,
+	"stall":            func(m *machine) error { m.stallAt.Store(beforeClaim); return nil },
+	"stall-late":       func(m *machine) error { m.stallAt.Store(beforeSave); return nil },
+	"wake":             func(m *machine) error { m.stallAt.Store(0); return nil },
+	"ask-removal":      (*machine).askRemoval,
+	"cut-when-alone":   (*machine).cutWhenAlone,
+	"try-take-over":    (*machine).tryTakeOver,
+	"quick-take-over":  (*machine).takeOverAtOnce,
+	"wins":             (*machine).expectWin,
+	"lacks-quorum":     (*machine).expectNoQuorum,
+	"recovers":         (*machine).expectRecovery,
 }
 
 // world is the site in which one story plays.
@@ -150,6 +179,8 @@ type world struct {
 	tenant  *client
 	tenant6 *client
 	server  *client
+	arbiter *arbiter // nil without use-arbiter
+	rivals  bool
 
 	lone     atomic.Pointer[machine] // from isolate to mend
 	regulars []*client
@@ -210,6 +241,7 @@ func (w *world) play(story string) {
 		ports:    map[string]*port{},
 		sides:    map[string]int{},
 		rejected: map[[2]string]bool{},
+		blocked:  map[[2]string]bool{},
 		conns:    map[*conn]bool{},
 	}
 	for i, name := range []string{"n1", "n2", "n3", "n4", "n5", "spare"} {
@@ -234,13 +266,10 @@ func (w *world) play(story string) {
 	w.end(nil)
 }
 
-func (w *world) step(verb string, args []string) (err error) {
-	if w.folders > 0 && slices.Contains([]string{"delay", "lease", "level", "empty", "office"}, verb) {
+// setUp plays the steps that must precede found.
+func (w *world) setUp(verb string, args []string) (err error) {
+	if w.folders > 0 {
 		return errors.New("this step must precede found")
-	}
-	if slices.Contains([]string{"cut", "reject", "mend", "crash-others"}, verb) || machineSteps[verb] != nil {
-		w.disturbed.Store(math.MaxInt64)
-		defer func() { w.disturbed.Store(int64(w.now())) }()
 	}
 	switch value := strings.Join(args, " "); verb {
 	case "delay":
@@ -251,6 +280,30 @@ func (w *world) step(verb string, args []string) (err error) {
 		level, err := strconv.ParseUint(value, 10, 32)
 		w.level = uint32(level)
 		return err
+	case "empty":
+		w.empty = true
+	case "office":
+		d, err := time.ParseDuration(args[0])
+		w.office = w.newOffice(d, args[1:])
+		return err
+	case "use-arbiter":
+		w.arbiter = newArbiter(w)
+		go w.watchPair()
+	case "rivals":
+		w.rivals = true
+		w.lease = "10s"
+	}
+	return err
+}
+
+func (w *world) step(verb string, args []string) (err error) {
+	if slices.Contains([]string{"cut", "reject", "mend", "crash-others"}, verb) || machineSteps[verb] != nil {
+		w.disturbed.Store(math.MaxInt64)
+		defer func() { w.disturbed.Store(int64(w.now())) }()
+	}
+	switch value := strings.Join(args, " "); verb {
+	case "delay", "lease", "level", "empty", "office", "use-arbiter", "rivals":
+		return w.setUp(verb, args)
 	case "wait":
 		d, err := time.ParseDuration(value)
 		pass(d)
@@ -264,18 +317,18 @@ func (w *world) step(verb string, args []string) (err error) {
 		w.net.cut(addrs...)
 	case "reject", "replaced", "elections":
 		return w.failoverStep(verb, args)
-	case "office":
-		d, err := time.ParseDuration(args[0])
-		w.office = w.newOffice(d, args[1:])
-		return err
+	case "block":
+		return w.block(args)
+	case "arbiter":
+		return w.arbiter.step(args)
+	case "served", "protected", "warned", "no-take-over", "reunite", "upgrade", "finalize":
+		return w.pairStep(verb, args)
 	case "pause", "resume", "converge", "relieve", "replace", "crowd", "tenant", "lodger", "renews", "reboots", "extends":
 		return w.officeStep(verb)
 	case "regulars", "visitors", "false-sign", "crash-others":
 		return w.cutStep(verb)
 	case "mend":
 		w.mend()
-	case "empty":
-		w.empty = true
 	case "apply":
 		return w.apply(value)
 	case "alarms":
@@ -312,7 +365,7 @@ func (w *world) mend() {
 }
 
 func (w *world) officeStep(verb string) error {
-	if w.office == nil {
+	if w.office == nil && !(w.rivals && (verb == "tenant" || verb == "renews")) {
 		return errors.New("this step needs an office: see story_test.go")
 	}
 	switch verb {

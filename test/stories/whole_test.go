@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	worlds  = flag.Uint64("worlds", 0, "number of worlds that TestWorlds draws")
+	worlds  = flag.Uint64("worlds", 0, "number of worlds that TestWorlds and TestPairs draw")
 	from    = flag.Uint64("from", 1, "seed of the first world")
 	stories = flag.String("stories", "testdata/*.story", "files that TestStories plays")
 	logs    = flag.Bool("logs", false, "print the log of the nodes and clients of a failed world")
@@ -54,7 +54,12 @@ func TestStories(t *testing.T) {
 	}
 }
 
-func TestWorlds(t *testing.T) {
+func TestWorlds(t *testing.T) { playWorlds(t, draw) }
+
+// TestPairs plays short worlds of two nodes with an arbiter.
+func TestPairs(t *testing.T) { playWorlds(t, drawPair) }
+
+func playWorlds(t *testing.T, draw func(seed uint64) string) {
 	count := *worlds
 	if count == 0 {
 		count = bulk.Size[uint64](8, 2)

@@ -1,0 +1,15 @@
+# The follower cannot call the leader, which still has a quorum. Nobody takes over.
+use-arbiter
+rivals
+found n1
+join n2
+settle
+lead n1
+protected
+block n2 n1
+wait 30s
+served
+no-take-over
+mend
+settle
+protected
