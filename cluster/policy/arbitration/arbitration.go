@@ -91,6 +91,9 @@ type Judge struct {
 	report           Report
 	checkedAt, dueAt time.Duration
 	mayIssue         bool // the last check has not led to an Issue yet
+	// replaceAt is the earliest time for replacing the ticket, so that an arbiter that forgets each ticket cannot
+	// flood the log.
+	replaceAt time.Duration
 
 	decided string // a ticket that the arbiter no longer holds
 	lost    string // a ticket that this node cannot win
@@ -166,8 +169,9 @@ func (j *Judge) asLeader(f Facts) Step {
 		return Withdraw
 	case !wanted || f.Partner == nil || j.report.canWin(f.Ticket):
 		return Rest
-	case j.mayIssue:
+	case j.mayIssue && (f.Ticket == "" || f.Now >= j.replaceAt):
 		j.mayIssue = false
+		j.replaceAt = f.Now + retryEvery
 		return Issue
 	case f.Ticket != "" && j.report.Fault != 0 && f.Partner.covers(f.Ticket) && !f.Partner.canWin(f.Ticket):
 		return Withdraw

@@ -142,6 +142,17 @@ func TestNext_OneIssuePerCheck(t *testing.T) {
 	wantStep(t, j, whole(true), Rest)
 }
 
+func TestNext_AForgetfulArbiterGetsOneTicketIn10s(t *testing.T) {
+	f := whole(true)
+	j := checked(f, sees("", 0))
+	wantStep(t, j, f, Issue)
+	j.Checked(0, *sees("", 0))
+	wantStep(t, j, f, Rest)
+	f.Now = 10 * time.Second
+	j.Checked(f.Now, *sees("", 0))
+	wantStep(t, j, f, Issue)
+}
+
 func TestNext_ChecksWhenTheQuorumReturns(t *testing.T) {
 	j := checked(whole(true), sees(ticket, 0))
 	wantStep(t, j, cutOff(time.Second), Rest)
