@@ -433,7 +433,7 @@ type GetStatusResponse struct {
 	// has_quorum is true if changes can be committed.
 	HasQuorum bool `protobuf:"varint,13,opt,name=has_quorum,json=hasQuorum,proto3" json:"has_quorum,omitempty"`
 	// failure_tolerance is the number of additional voters that can fail without loss of the quorum. It is -1
-	// if the quorum is lost.
+	// if the quorum is lost. It is 0 for two nodes, even if arbiter.ready is true.
 	FailureTolerance int32 `protobuf:"varint,32,opt,name=failure_tolerance,json=failureTolerance,proto3" json:"failure_tolerance,omitempty"`
 	// losses_bearable is the former name of failure_tolerance. dhcpctl 1.1.0 reads it.
 	LossesBearable int32 `protobuf:"varint,14,opt,name=losses_bearable,json=lossesBearable,proto3" json:"losses_bearable,omitempty"`
@@ -507,7 +507,9 @@ type GetStatusResponse struct {
 	AddressLoss string `protobuf:"bytes,56,opt,name=address_loss,json=addressLoss,proto3" json:"address_loss,omitempty"`
 	// restore_wait says how long the pools would be closed to new clients if the answering node's state were
 	// restored now, and names the setting or the lease that causes the longest wait. It is set only on request.
-	RestoreWait   string `protobuf:"bytes,57,opt,name=restore_wait,json=restoreWait,proto3" json:"restore_wait,omitempty"`
+	RestoreWait string `protobuf:"bytes,57,opt,name=restore_wait,json=restoreWait,proto3" json:"restore_wait,omitempty"`
+	// arbiter is unset unless a node file names an arbiter, or a node has taken over automatically.
+	Arbiter       *ArbiterStatus `protobuf:"bytes,68,opt,name=arbiter,proto3" json:"arbiter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -850,6 +852,113 @@ func (x *GetStatusResponse) GetRestoreWait() string {
 	return ""
 }
 
+func (x *GetStatusResponse) GetArbiter() *ArbiterStatus {
+	if x != nil {
+		return x.Arbiter
+	}
+	return nil
+}
+
+// ArbiterStatus says whether one of two nodes can take over by itself.
+type ArbiterStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// ready is true if either node can take over by itself. check_age is then the age of the older of the two
+	// nodes' last checks of the arbiter.
+	Ready    bool                 `protobuf:"varint,1,opt,name=ready,proto3" json:"ready,omitempty"`
+	CheckAge *durationpb.Duration `protobuf:"bytes,2,opt,name=check_age,json=checkAge,proto3" json:"check_age,omitempty"`
+	// text says that the pair survives the loss of either node, or why not. It is empty if no node file names
+	// an arbiter.
+	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	// winner is the name of the other node, if that node has won while the answering node has no quorum.
+	Winner string `protobuf:"bytes,4,opt,name=winner,proto3" json:"winner,omitempty"`
+	// remedy says what to do if the quorum is lost, and the other node may have taken over automatically.
+	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// take_over_node is the name of the node that last took over automatically, at take_over_time.
+	TakeOverNode  string                 `protobuf:"bytes,6,opt,name=take_over_node,json=takeOverNode,proto3" json:"take_over_node,omitempty"`
+	TakeOverTime  *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=take_over_time,json=takeOverTime,proto3" json:"take_over_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArbiterStatus) Reset() {
+	*x = ArbiterStatus{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArbiterStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArbiterStatus) ProtoMessage() {}
+
+func (x *ArbiterStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArbiterStatus.ProtoReflect.Descriptor instead.
+func (*ArbiterStatus) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ArbiterStatus) GetReady() bool {
+	if x != nil {
+		return x.Ready
+	}
+	return false
+}
+
+func (x *ArbiterStatus) GetCheckAge() *durationpb.Duration {
+	if x != nil {
+		return x.CheckAge
+	}
+	return nil
+}
+
+func (x *ArbiterStatus) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ArbiterStatus) GetWinner() string {
+	if x != nil {
+		return x.Winner
+	}
+	return ""
+}
+
+func (x *ArbiterStatus) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *ArbiterStatus) GetTakeOverNode() string {
+	if x != nil {
+		return x.TakeOverNode
+	}
+	return ""
+}
+
+func (x *ArbiterStatus) GetTakeOverTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.TakeOverTime
+	}
+	return nil
+}
+
 // DeviceCounts counts the devices that have an address, and those that lack one.
 type DeviceCounts struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -864,7 +973,7 @@ type DeviceCounts struct {
 
 func (x *DeviceCounts) Reset() {
 	*x = DeviceCounts{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_admin_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -876,7 +985,7 @@ func (x *DeviceCounts) String() string {
 func (*DeviceCounts) ProtoMessage() {}
 
 func (x *DeviceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_admin_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -889,7 +998,7 @@ func (x *DeviceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceCounts.ProtoReflect.Descriptor instead.
 func (*DeviceCounts) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *DeviceCounts) GetWithIpv4() uint64 {
@@ -937,7 +1046,7 @@ type Loss struct {
 
 func (x *Loss) Reset() {
 	*x = Loss{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_admin_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -949,7 +1058,7 @@ func (x *Loss) String() string {
 func (*Loss) ProtoMessage() {}
 
 func (x *Loss) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_admin_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -962,7 +1071,7 @@ func (x *Loss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loss.ProtoReflect.Descriptor instead.
 func (*Loss) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Loss) GetNode() string {
@@ -1024,7 +1133,7 @@ type ListRelaysRequest struct {
 
 func (x *ListRelaysRequest) Reset() {
 	*x = ListRelaysRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_admin_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1036,7 +1145,7 @@ func (x *ListRelaysRequest) String() string {
 func (*ListRelaysRequest) ProtoMessage() {}
 
 func (x *ListRelaysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_admin_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1049,7 +1158,7 @@ func (x *ListRelaysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRelaysRequest.ProtoReflect.Descriptor instead.
 func (*ListRelaysRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListRelaysRequest) GetPageSize() int32 {
@@ -1076,7 +1185,7 @@ type ListRelaysResponse struct {
 
 func (x *ListRelaysResponse) Reset() {
 	*x = ListRelaysResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_admin_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +1197,7 @@ func (x *ListRelaysResponse) String() string {
 func (*ListRelaysResponse) ProtoMessage() {}
 
 func (x *ListRelaysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_admin_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +1210,7 @@ func (x *ListRelaysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRelaysResponse.ProtoReflect.Descriptor instead.
 func (*ListRelaysResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListRelaysResponse) GetRelays() []*Relay {
@@ -1146,7 +1255,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_admin_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1158,7 +1267,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_admin_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1171,7 +1280,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Relay) GetAddresses() []string {
@@ -1261,7 +1370,7 @@ type ForgetRelayRequest struct {
 
 func (x *ForgetRelayRequest) Reset() {
 	*x = ForgetRelayRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_admin_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1382,7 @@ func (x *ForgetRelayRequest) String() string {
 func (*ForgetRelayRequest) ProtoMessage() {}
 
 func (x *ForgetRelayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_admin_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1395,7 @@ func (x *ForgetRelayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetRelayRequest.ProtoReflect.Descriptor instead.
 func (*ForgetRelayRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ForgetRelayRequest) GetAddress() string {
@@ -1311,7 +1420,7 @@ type ForgetRelayResponse struct {
 
 func (x *ForgetRelayResponse) Reset() {
 	*x = ForgetRelayResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_admin_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1432,7 @@ func (x *ForgetRelayResponse) String() string {
 func (*ForgetRelayResponse) ProtoMessage() {}
 
 func (x *ForgetRelayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_admin_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1445,7 @@ func (x *ForgetRelayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetRelayResponse.ProtoReflect.Descriptor instead.
 func (*ForgetRelayResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 type TakeOverRequest struct {
@@ -1353,7 +1462,7 @@ type TakeOverRequest struct {
 
 func (x *TakeOverRequest) Reset() {
 	*x = TakeOverRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_admin_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1474,7 @@ func (x *TakeOverRequest) String() string {
 func (*TakeOverRequest) ProtoMessage() {}
 
 func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_admin_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1487,7 @@ func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
 func (*TakeOverRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TakeOverRequest) GetValidateOnly() bool {
@@ -1410,14 +1519,21 @@ type TakeOverResponse struct {
 	// doubt is the reason why a recovery begins. It is empty if the pools stay open.
 	Doubt string `protobuf:"bytes,3,opt,name=doubt,proto3" json:"doubt,omitempty"`
 	// recovery is GetStatusResponse.recovery after the take-over.
-	Recovery      string `protobuf:"bytes,4,opt,name=recovery,proto3" json:"recovery,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Recovery string `protobuf:"bytes,4,opt,name=recovery,proto3" json:"recovery,omitempty"`
+	// wait is the time for which a take-over would wait, because the absent node may still take over
+	// automatically. It is set only with validate_only.
+	Wait *durationpb.Duration `protobuf:"bytes,15,opt,name=wait,proto3" json:"wait,omitempty"`
+	// absent_may_have_won is true if the arbiter does not rule out an automatic take-over by the absent node.
+	// absent_has_won is also true if the arbiter confirms it. In both cases, a recovery begins.
+	AbsentMayHaveWon bool `protobuf:"varint,16,opt,name=absent_may_have_won,json=absentMayHaveWon,proto3" json:"absent_may_have_won,omitempty"`
+	AbsentHasWon     bool `protobuf:"varint,17,opt,name=absent_has_won,json=absentHasWon,proto3" json:"absent_has_won,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *TakeOverResponse) Reset() {
 	*x = TakeOverResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_admin_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1545,7 @@ func (x *TakeOverResponse) String() string {
 func (*TakeOverResponse) ProtoMessage() {}
 
 func (x *TakeOverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_admin_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1558,7 @@ func (x *TakeOverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverResponse.ProtoReflect.Descriptor instead.
 func (*TakeOverResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TakeOverResponse) GetSurvivors() []string {
@@ -1473,6 +1589,27 @@ func (x *TakeOverResponse) GetRecovery() string {
 	return ""
 }
 
+func (x *TakeOverResponse) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *TakeOverResponse) GetAbsentMayHaveWon() bool {
+	if x != nil {
+		return x.AbsentMayHaveWon
+	}
+	return false
+}
+
+func (x *TakeOverResponse) GetAbsentHasWon() bool {
+	if x != nil {
+		return x.AbsentHasWon
+	}
+	return false
+}
+
 // SharedAddress describes an address that several machines use at the same time, or a group of such addresses.
 type SharedAddress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1491,7 +1628,7 @@ type SharedAddress struct {
 
 func (x *SharedAddress) Reset() {
 	*x = SharedAddress{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_admin_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1503,7 +1640,7 @@ func (x *SharedAddress) String() string {
 func (*SharedAddress) ProtoMessage() {}
 
 func (x *SharedAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_admin_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1516,7 +1653,7 @@ func (x *SharedAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedAddress.ProtoReflect.Descriptor instead.
 func (*SharedAddress) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SharedAddress) GetKind() string {
@@ -1589,7 +1726,7 @@ type UnservedClients struct {
 
 func (x *UnservedClients) Reset() {
 	*x = UnservedClients{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_admin_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1738,7 @@ func (x *UnservedClients) String() string {
 func (*UnservedClients) ProtoMessage() {}
 
 func (x *UnservedClients) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_admin_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1751,7 @@ func (x *UnservedClients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnservedClients.ProtoReflect.Descriptor instead.
 func (*UnservedClients) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UnservedClients) GetOutcome() string {
@@ -1732,7 +1869,7 @@ type Impairment struct {
 
 func (x *Impairment) Reset() {
 	*x = Impairment{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_admin_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1744,7 +1881,7 @@ func (x *Impairment) String() string {
 func (*Impairment) ProtoMessage() {}
 
 func (x *Impairment) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_admin_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1757,7 +1894,7 @@ func (x *Impairment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Impairment.ProtoReflect.Descriptor instead.
 func (*Impairment) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Impairment) GetKind() string {
@@ -1806,7 +1943,7 @@ type ListNodesRequest struct {
 
 func (x *ListNodesRequest) Reset() {
 	*x = ListNodesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[15]
+	mi := &file_admin_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1818,7 +1955,7 @@ func (x *ListNodesRequest) String() string {
 func (*ListNodesRequest) ProtoMessage() {}
 
 func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[15]
+	mi := &file_admin_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1831,7 +1968,7 @@ func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesRequest.ProtoReflect.Descriptor instead.
 func (*ListNodesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListNodesRequest) GetPageSize() int32 {
@@ -1858,7 +1995,7 @@ type ListNodesResponse struct {
 
 func (x *ListNodesResponse) Reset() {
 	*x = ListNodesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[16]
+	mi := &file_admin_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +2007,7 @@ func (x *ListNodesResponse) String() string {
 func (*ListNodesResponse) ProtoMessage() {}
 
 func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[16]
+	mi := &file_admin_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +2020,7 @@ func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesResponse.ProtoReflect.Descriptor instead.
 func (*ListNodesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListNodesResponse) GetNodes() []*Node {
@@ -1910,7 +2047,7 @@ type GetNodeRequest struct {
 
 func (x *GetNodeRequest) Reset() {
 	*x = GetNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[17]
+	mi := &file_admin_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1922,7 +2059,7 @@ func (x *GetNodeRequest) String() string {
 func (*GetNodeRequest) ProtoMessage() {}
 
 func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[17]
+	mi := &file_admin_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1935,7 +2072,7 @@ func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetNodeRequest) GetNode() string {
@@ -1954,7 +2091,7 @@ type GetNodeResponse struct {
 
 func (x *GetNodeResponse) Reset() {
 	*x = GetNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[18]
+	mi := &file_admin_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1966,7 +2103,7 @@ func (x *GetNodeResponse) String() string {
 func (*GetNodeResponse) ProtoMessage() {}
 
 func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[18]
+	mi := &file_admin_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1979,7 +2116,7 @@ func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeResponse.ProtoReflect.Descriptor instead.
 func (*GetNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetNodeResponse) GetNode() *Node {
@@ -1999,7 +2136,7 @@ type ListForeignServersRequest struct {
 
 func (x *ListForeignServersRequest) Reset() {
 	*x = ListForeignServersRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[19]
+	mi := &file_admin_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +2148,7 @@ func (x *ListForeignServersRequest) String() string {
 func (*ListForeignServersRequest) ProtoMessage() {}
 
 func (x *ListForeignServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[19]
+	mi := &file_admin_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +2161,7 @@ func (x *ListForeignServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListForeignServersRequest.ProtoReflect.Descriptor instead.
 func (*ListForeignServersRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListForeignServersRequest) GetNode() string {
@@ -2045,7 +2182,7 @@ type ListForeignServersResponse struct {
 
 func (x *ListForeignServersResponse) Reset() {
 	*x = ListForeignServersResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[20]
+	mi := &file_admin_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2194,7 @@ func (x *ListForeignServersResponse) String() string {
 func (*ListForeignServersResponse) ProtoMessage() {}
 
 func (x *ListForeignServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[20]
+	mi := &file_admin_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2207,7 @@ func (x *ListForeignServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListForeignServersResponse.ProtoReflect.Descriptor instead.
 func (*ListForeignServersResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListForeignServersResponse) GetNodeName() string {
@@ -2116,7 +2253,7 @@ type ForeignServer struct {
 
 func (x *ForeignServer) Reset() {
 	*x = ForeignServer{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[21]
+	mi := &file_admin_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2128,7 +2265,7 @@ func (x *ForeignServer) String() string {
 func (*ForeignServer) ProtoMessage() {}
 
 func (x *ForeignServer) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[21]
+	mi := &file_admin_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2141,7 +2278,7 @@ func (x *ForeignServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForeignServer.ProtoReflect.Descriptor instead.
 func (*ForeignServer) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ForeignServer) GetAddress() string {
@@ -2238,7 +2375,7 @@ type ExamineNodeRequest struct {
 
 func (x *ExamineNodeRequest) Reset() {
 	*x = ExamineNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[22]
+	mi := &file_admin_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +2387,7 @@ func (x *ExamineNodeRequest) String() string {
 func (*ExamineNodeRequest) ProtoMessage() {}
 
 func (x *ExamineNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[22]
+	mi := &file_admin_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +2400,7 @@ func (x *ExamineNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExamineNodeRequest.ProtoReflect.Descriptor instead.
 func (*ExamineNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ExamineNodeRequest) GetNode() string {
@@ -2314,7 +2451,7 @@ type ExamineNodeResponse struct {
 
 func (x *ExamineNodeResponse) Reset() {
 	*x = ExamineNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[23]
+	mi := &file_admin_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2326,7 +2463,7 @@ func (x *ExamineNodeResponse) String() string {
 func (*ExamineNodeResponse) ProtoMessage() {}
 
 func (x *ExamineNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[23]
+	mi := &file_admin_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2339,7 +2476,7 @@ func (x *ExamineNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExamineNodeResponse.ProtoReflect.Descriptor instead.
 func (*ExamineNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ExamineNodeResponse) GetNodeName() string {
@@ -2466,7 +2603,7 @@ type RenewCertificateRequest struct {
 
 func (x *RenewCertificateRequest) Reset() {
 	*x = RenewCertificateRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[24]
+	mi := &file_admin_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2478,7 +2615,7 @@ func (x *RenewCertificateRequest) String() string {
 func (*RenewCertificateRequest) ProtoMessage() {}
 
 func (x *RenewCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[24]
+	mi := &file_admin_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2491,7 +2628,7 @@ func (x *RenewCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCertificateRequest.ProtoReflect.Descriptor instead.
 func (*RenewCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RenewCertificateRequest) GetNode() string {
@@ -2519,7 +2656,7 @@ type RenewCertificateResponse struct {
 
 func (x *RenewCertificateResponse) Reset() {
 	*x = RenewCertificateResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[25]
+	mi := &file_admin_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2668,7 @@ func (x *RenewCertificateResponse) String() string {
 func (*RenewCertificateResponse) ProtoMessage() {}
 
 func (x *RenewCertificateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[25]
+	mi := &file_admin_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2681,7 @@ func (x *RenewCertificateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCertificateResponse.ProtoReflect.Descriptor instead.
 func (*RenewCertificateResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RenewCertificateResponse) GetNodeName() string {
@@ -2578,7 +2715,7 @@ type Authority struct {
 
 func (x *Authority) Reset() {
 	*x = Authority{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[26]
+	mi := &file_admin_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2590,7 +2727,7 @@ func (x *Authority) String() string {
 func (*Authority) ProtoMessage() {}
 
 func (x *Authority) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[26]
+	mi := &file_admin_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2603,7 +2740,7 @@ func (x *Authority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authority.ProtoReflect.Descriptor instead.
 func (*Authority) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Authority) GetCertificate() string {
@@ -2642,7 +2779,7 @@ type GetAuthoritiesRequest struct {
 
 func (x *GetAuthoritiesRequest) Reset() {
 	*x = GetAuthoritiesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[27]
+	mi := &file_admin_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2791,7 @@ func (x *GetAuthoritiesRequest) String() string {
 func (*GetAuthoritiesRequest) ProtoMessage() {}
 
 func (x *GetAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[27]
+	mi := &file_admin_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2804,7 @@ func (x *GetAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*GetAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 type GetAuthoritiesResponse struct {
@@ -2679,7 +2816,7 @@ type GetAuthoritiesResponse struct {
 
 func (x *GetAuthoritiesResponse) Reset() {
 	*x = GetAuthoritiesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[28]
+	mi := &file_admin_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2691,7 +2828,7 @@ func (x *GetAuthoritiesResponse) String() string {
 func (*GetAuthoritiesResponse) ProtoMessage() {}
 
 func (x *GetAuthoritiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[28]
+	mi := &file_admin_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2704,7 +2841,7 @@ func (x *GetAuthoritiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAuthoritiesResponse.ProtoReflect.Descriptor instead.
 func (*GetAuthoritiesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GetAuthoritiesResponse) GetAuthorities() []*Authority {
@@ -2724,7 +2861,7 @@ type AddAuthorityRequest struct {
 
 func (x *AddAuthorityRequest) Reset() {
 	*x = AddAuthorityRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[29]
+	mi := &file_admin_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2873,7 @@ func (x *AddAuthorityRequest) String() string {
 func (*AddAuthorityRequest) ProtoMessage() {}
 
 func (x *AddAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[29]
+	mi := &file_admin_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2886,7 @@ func (x *AddAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*AddAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AddAuthorityRequest) GetValidateOnly() bool {
@@ -2769,7 +2906,7 @@ type AddAuthorityResponse struct {
 
 func (x *AddAuthorityResponse) Reset() {
 	*x = AddAuthorityResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[30]
+	mi := &file_admin_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2781,7 +2918,7 @@ func (x *AddAuthorityResponse) String() string {
 func (*AddAuthorityResponse) ProtoMessage() {}
 
 func (x *AddAuthorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[30]
+	mi := &file_admin_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2794,7 +2931,7 @@ func (x *AddAuthorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAuthorityResponse.ProtoReflect.Descriptor instead.
 func (*AddAuthorityResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AddAuthorityResponse) GetAuthorities() []*Authority {
@@ -2814,7 +2951,7 @@ type RetireAuthorityRequest struct {
 
 func (x *RetireAuthorityRequest) Reset() {
 	*x = RetireAuthorityRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[31]
+	mi := &file_admin_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2826,7 +2963,7 @@ func (x *RetireAuthorityRequest) String() string {
 func (*RetireAuthorityRequest) ProtoMessage() {}
 
 func (x *RetireAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[31]
+	mi := &file_admin_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2839,7 +2976,7 @@ func (x *RetireAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RetireAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RetireAuthorityRequest) GetValidateOnly() bool {
@@ -2859,7 +2996,7 @@ type RetireAuthorityResponse struct {
 
 func (x *RetireAuthorityResponse) Reset() {
 	*x = RetireAuthorityResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[32]
+	mi := &file_admin_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2871,7 +3008,7 @@ func (x *RetireAuthorityResponse) String() string {
 func (*RetireAuthorityResponse) ProtoMessage() {}
 
 func (x *RetireAuthorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[32]
+	mi := &file_admin_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2884,7 +3021,7 @@ func (x *RetireAuthorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireAuthorityResponse.ProtoReflect.Descriptor instead.
 func (*RetireAuthorityResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RetireAuthorityResponse) GetAuthorities() []*Authority {
@@ -2902,7 +3039,7 @@ type CompareNodesRequest struct {
 
 func (x *CompareNodesRequest) Reset() {
 	*x = CompareNodesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[33]
+	mi := &file_admin_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2914,7 +3051,7 @@ func (x *CompareNodesRequest) String() string {
 func (*CompareNodesRequest) ProtoMessage() {}
 
 func (x *CompareNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[33]
+	mi := &file_admin_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2927,7 +3064,7 @@ func (x *CompareNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareNodesRequest.ProtoReflect.Descriptor instead.
 func (*CompareNodesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 type CompareNodesResponse struct {
@@ -2947,7 +3084,7 @@ type CompareNodesResponse struct {
 
 func (x *CompareNodesResponse) Reset() {
 	*x = CompareNodesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[34]
+	mi := &file_admin_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2959,7 +3096,7 @@ func (x *CompareNodesResponse) String() string {
 func (*CompareNodesResponse) ProtoMessage() {}
 
 func (x *CompareNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[34]
+	mi := &file_admin_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2972,7 +3109,7 @@ func (x *CompareNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareNodesResponse.ProtoReflect.Descriptor instead.
 func (*CompareNodesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CompareNodesResponse) GetIndex() uint64 {
@@ -3013,7 +3150,7 @@ type GetTrafficRequest struct {
 
 func (x *GetTrafficRequest) Reset() {
 	*x = GetTrafficRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[35]
+	mi := &file_admin_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3025,7 +3162,7 @@ func (x *GetTrafficRequest) String() string {
 func (*GetTrafficRequest) ProtoMessage() {}
 
 func (x *GetTrafficRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[35]
+	mi := &file_admin_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3038,7 +3175,7 @@ func (x *GetTrafficRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrafficRequest.ProtoReflect.Descriptor instead.
 func (*GetTrafficRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GetTrafficRequest) GetNode() string {
@@ -3058,7 +3195,7 @@ type GetTrafficResponse struct {
 
 func (x *GetTrafficResponse) Reset() {
 	*x = GetTrafficResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[36]
+	mi := &file_admin_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3070,7 +3207,7 @@ func (x *GetTrafficResponse) String() string {
 func (*GetTrafficResponse) ProtoMessage() {}
 
 func (x *GetTrafficResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[36]
+	mi := &file_admin_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3083,7 +3220,7 @@ func (x *GetTrafficResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrafficResponse.ProtoReflect.Descriptor instead.
 func (*GetTrafficResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GetTrafficResponse) GetNodeName() string {
@@ -3113,7 +3250,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[37]
+	mi := &file_admin_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3125,7 +3262,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[37]
+	mi := &file_admin_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3138,7 +3275,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Traffic) GetType() string {
@@ -3178,7 +3315,7 @@ type ServedInterface struct {
 
 func (x *ServedInterface) Reset() {
 	*x = ServedInterface{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[38]
+	mi := &file_admin_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3190,7 +3327,7 @@ func (x *ServedInterface) String() string {
 func (*ServedInterface) ProtoMessage() {}
 
 func (x *ServedInterface) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[38]
+	mi := &file_admin_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3203,7 +3340,7 @@ func (x *ServedInterface) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServedInterface.ProtoReflect.Descriptor instead.
 func (*ServedInterface) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ServedInterface) GetName() string {
@@ -3244,7 +3381,7 @@ type DrainNodeRequest struct {
 
 func (x *DrainNodeRequest) Reset() {
 	*x = DrainNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[39]
+	mi := &file_admin_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3256,7 +3393,7 @@ func (x *DrainNodeRequest) String() string {
 func (*DrainNodeRequest) ProtoMessage() {}
 
 func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[39]
+	mi := &file_admin_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3269,7 +3406,7 @@ func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DrainNodeRequest) GetNode() string {
@@ -3297,7 +3434,7 @@ type DrainNodeResponse struct {
 
 func (x *DrainNodeResponse) Reset() {
 	*x = DrainNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[40]
+	mi := &file_admin_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3309,7 +3446,7 @@ func (x *DrainNodeResponse) String() string {
 func (*DrainNodeResponse) ProtoMessage() {}
 
 func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[40]
+	mi := &file_admin_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3322,7 +3459,7 @@ func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*DrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DrainNodeResponse) GetNode() *Node {
@@ -3349,7 +3486,7 @@ type UndrainNodeRequest struct {
 
 func (x *UndrainNodeRequest) Reset() {
 	*x = UndrainNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[41]
+	mi := &file_admin_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3361,7 +3498,7 @@ func (x *UndrainNodeRequest) String() string {
 func (*UndrainNodeRequest) ProtoMessage() {}
 
 func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[41]
+	mi := &file_admin_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3374,7 +3511,7 @@ func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*UndrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UndrainNodeRequest) GetNode() string {
@@ -3400,7 +3537,7 @@ type UndrainNodeResponse struct {
 
 func (x *UndrainNodeResponse) Reset() {
 	*x = UndrainNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[42]
+	mi := &file_admin_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3412,7 +3549,7 @@ func (x *UndrainNodeResponse) String() string {
 func (*UndrainNodeResponse) ProtoMessage() {}
 
 func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[42]
+	mi := &file_admin_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3425,7 +3562,7 @@ func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*UndrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UndrainNodeResponse) GetNode() *Node {
@@ -3445,7 +3582,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[43]
+	mi := &file_admin_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3457,7 +3594,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[43]
+	mi := &file_admin_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3470,7 +3607,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RemoveNodeRequest) GetNode() string {
@@ -3499,7 +3636,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[44]
+	mi := &file_admin_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3511,7 +3648,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[44]
+	mi := &file_admin_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3524,7 +3661,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RemoveNodeResponse) GetNode() *Node {
@@ -3552,7 +3689,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[45]
+	mi := &file_admin_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +3701,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[45]
+	mi := &file_admin_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3577,7 +3714,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *TransferLeadershipRequest) GetNode() string {
@@ -3604,7 +3741,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[46]
+	mi := &file_admin_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3616,7 +3753,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[46]
+	mi := &file_admin_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3629,7 +3766,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *TransferLeadershipResponse) GetLeader() *Node {
@@ -3650,7 +3787,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[47]
+	mi := &file_admin_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3662,7 +3799,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[47]
+	mi := &file_admin_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3675,7 +3812,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CreateTokenRequest) GetValidFor() *durationpb.Duration {
@@ -3705,7 +3842,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[48]
+	mi := &file_admin_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3854,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[48]
+	mi := &file_admin_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3867,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -3766,7 +3903,7 @@ type AdvanceTimeRequest struct {
 
 func (x *AdvanceTimeRequest) Reset() {
 	*x = AdvanceTimeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[49]
+	mi := &file_admin_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3778,7 +3915,7 @@ func (x *AdvanceTimeRequest) String() string {
 func (*AdvanceTimeRequest) ProtoMessage() {}
 
 func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[49]
+	mi := &file_admin_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3791,7 +3928,7 @@ func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AdvanceTimeRequest) GetBy() *durationpb.Duration {
@@ -3818,7 +3955,7 @@ type AdvanceTimeResponse struct {
 
 func (x *AdvanceTimeResponse) Reset() {
 	*x = AdvanceTimeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[50]
+	mi := &file_admin_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3830,7 +3967,7 @@ func (x *AdvanceTimeResponse) String() string {
 func (*AdvanceTimeResponse) ProtoMessage() {}
 
 func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[50]
+	mi := &file_admin_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3843,7 +3980,7 @@ func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AdvanceTimeResponse) GetExpiredLeases() uint64 {
@@ -3866,7 +4003,7 @@ type EndRecoveryRequest struct {
 
 func (x *EndRecoveryRequest) Reset() {
 	*x = EndRecoveryRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[51]
+	mi := &file_admin_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3878,7 +4015,7 @@ func (x *EndRecoveryRequest) String() string {
 func (*EndRecoveryRequest) ProtoMessage() {}
 
 func (x *EndRecoveryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[51]
+	mi := &file_admin_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3891,7 +4028,7 @@ func (x *EndRecoveryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecoveryRequest.ProtoReflect.Descriptor instead.
 func (*EndRecoveryRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *EndRecoveryRequest) GetValidateOnly() bool {
@@ -3916,7 +4053,7 @@ type EndRecoveryResponse struct {
 
 func (x *EndRecoveryResponse) Reset() {
 	*x = EndRecoveryResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[52]
+	mi := &file_admin_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3928,7 +4065,7 @@ func (x *EndRecoveryResponse) String() string {
 func (*EndRecoveryResponse) ProtoMessage() {}
 
 func (x *EndRecoveryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[52]
+	mi := &file_admin_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3941,7 +4078,7 @@ func (x *EndRecoveryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecoveryResponse.ProtoReflect.Descriptor instead.
 func (*EndRecoveryResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 type ForgetOldNodesRequest struct {
@@ -3953,7 +4090,7 @@ type ForgetOldNodesRequest struct {
 
 func (x *ForgetOldNodesRequest) Reset() {
 	*x = ForgetOldNodesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	mi := &file_admin_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3965,7 +4102,7 @@ func (x *ForgetOldNodesRequest) String() string {
 func (*ForgetOldNodesRequest) ProtoMessage() {}
 
 func (x *ForgetOldNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	mi := &file_admin_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3978,7 +4115,7 @@ func (x *ForgetOldNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetOldNodesRequest.ProtoReflect.Descriptor instead.
 func (*ForgetOldNodesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ForgetOldNodesRequest) GetValidateOnly() bool {
@@ -3998,7 +4135,7 @@ type ForgetOldNodesResponse struct {
 
 func (x *ForgetOldNodesResponse) Reset() {
 	*x = ForgetOldNodesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4010,7 +4147,7 @@ func (x *ForgetOldNodesResponse) String() string {
 func (*ForgetOldNodesResponse) ProtoMessage() {}
 
 func (x *ForgetOldNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4023,7 +4160,7 @@ func (x *ForgetOldNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetOldNodesResponse.ProtoReflect.Descriptor instead.
 func (*ForgetOldNodesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ForgetOldNodesResponse) GetOldNodes() []string {
@@ -4047,7 +4184,7 @@ type ConfirmRestoreRequest struct {
 
 func (x *ConfirmRestoreRequest) Reset() {
 	*x = ConfirmRestoreRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4059,7 +4196,7 @@ func (x *ConfirmRestoreRequest) String() string {
 func (*ConfirmRestoreRequest) ProtoMessage() {}
 
 func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4072,7 +4209,7 @@ func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ConfirmRestoreRequest) GetCredentials() bool {
@@ -4110,7 +4247,7 @@ type ConfirmRestoreResponse struct {
 
 func (x *ConfirmRestoreResponse) Reset() {
 	*x = ConfirmRestoreResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4122,7 +4259,7 @@ func (x *ConfirmRestoreResponse) String() string {
 func (*ConfirmRestoreResponse) ProtoMessage() {}
 
 func (x *ConfirmRestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4135,7 +4272,7 @@ func (x *ConfirmRestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestoreResponse.ProtoReflect.Descriptor instead.
 func (*ConfirmRestoreResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ConfirmRestoreResponse) GetCredentials() []string {
@@ -4171,7 +4308,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4183,7 +4320,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4196,7 +4333,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *FinalizeUpgradeRequest) GetLevel() uint32 {
@@ -4225,7 +4362,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4374,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4387,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *FinalizeUpgradeResponse) GetPreviousLevel() uint32 {
@@ -4282,7 +4419,7 @@ type ListProgramsRequest struct {
 
 func (x *ListProgramsRequest) Reset() {
 	*x = ListProgramsRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4294,7 +4431,7 @@ func (x *ListProgramsRequest) String() string {
 func (*ListProgramsRequest) ProtoMessage() {}
 
 func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4307,7 +4444,7 @@ func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsRequest.ProtoReflect.Descriptor instead.
 func (*ListProgramsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 type ListProgramsResponse struct {
@@ -4319,7 +4456,7 @@ type ListProgramsResponse struct {
 
 func (x *ListProgramsResponse) Reset() {
 	*x = ListProgramsResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[60]
+	mi := &file_admin_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4331,7 +4468,7 @@ func (x *ListProgramsResponse) String() string {
 func (*ListProgramsResponse) ProtoMessage() {}
 
 func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[60]
+	mi := &file_admin_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4344,7 +4481,7 @@ func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsResponse.ProtoReflect.Descriptor instead.
 func (*ListProgramsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{60}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListProgramsResponse) GetPrograms() []*Program {
@@ -4371,7 +4508,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[61]
+	mi := &file_admin_v1_cluster_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4383,7 +4520,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[61]
+	mi := &file_admin_v1_cluster_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4396,7 +4533,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{61}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Program) GetNodeId() string {
@@ -4444,7 +4581,7 @@ type RestartNodeRequest struct {
 
 func (x *RestartNodeRequest) Reset() {
 	*x = RestartNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[62]
+	mi := &file_admin_v1_cluster_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4456,7 +4593,7 @@ func (x *RestartNodeRequest) String() string {
 func (*RestartNodeRequest) ProtoMessage() {}
 
 func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[62]
+	mi := &file_admin_v1_cluster_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4469,7 +4606,7 @@ func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeRequest.ProtoReflect.Descriptor instead.
 func (*RestartNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{62}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RestartNodeRequest) GetNode() string {
@@ -4496,7 +4633,7 @@ type RestartNodeResponse struct {
 
 func (x *RestartNodeResponse) Reset() {
 	*x = RestartNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[63]
+	mi := &file_admin_v1_cluster_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4508,7 +4645,7 @@ func (x *RestartNodeResponse) String() string {
 func (*RestartNodeResponse) ProtoMessage() {}
 
 func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[63]
+	mi := &file_admin_v1_cluster_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4521,7 +4658,7 @@ func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeResponse.ProtoReflect.Descriptor instead.
 func (*RestartNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{63}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RestartNodeResponse) GetNode() *Node {
@@ -4565,7 +4702,7 @@ type BootFolder struct {
 
 func (x *BootFolder) Reset() {
 	*x = BootFolder{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[64]
+	mi := &file_admin_v1_cluster_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4577,7 +4714,7 @@ func (x *BootFolder) String() string {
 func (*BootFolder) ProtoMessage() {}
 
 func (x *BootFolder) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[64]
+	mi := &file_admin_v1_cluster_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4590,7 +4727,7 @@ func (x *BootFolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootFolder.ProtoReflect.Descriptor instead.
 func (*BootFolder) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{64}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *BootFolder) GetPath() string {
@@ -4685,7 +4822,7 @@ type BootRefusal struct {
 
 func (x *BootRefusal) Reset() {
 	*x = BootRefusal{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[65]
+	mi := &file_admin_v1_cluster_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4697,7 +4834,7 @@ func (x *BootRefusal) String() string {
 func (*BootRefusal) ProtoMessage() {}
 
 func (x *BootRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[65]
+	mi := &file_admin_v1_cluster_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4710,7 +4847,7 @@ func (x *BootRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootRefusal.ProtoReflect.Descriptor instead.
 func (*BootRefusal) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{65}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *BootRefusal) GetReason() string {
@@ -4772,7 +4909,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\t_answered\"R\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
 	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\x12!\n" +
-	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\xcf\x0e\n" +
+	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\x89\x0f\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4823,8 +4960,17 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\fserved_alone\x186 \x01(\rR\vservedAlone\x12F\n" +
 	"\x11address_loss_time\x187 \x01(\v2\x1a.google.protobuf.TimestampR\x0faddressLossTime\x12!\n" +
 	"\faddress_loss\x188 \x01(\tR\vaddressLoss\x12!\n" +
-	"\frestore_wait\x189 \x01(\tR\vrestoreWaitB\x18\n" +
-	"\x16_recovery_closed_pools\"b\n" +
+	"\frestore_wait\x189 \x01(\tR\vrestoreWait\x128\n" +
+	"\aarbiter\x18D \x01(\v2\x1e.port67.admin.v1.ArbiterStatusR\aarbiterB\x18\n" +
+	"\x16_recovery_closed_pools\"\x89\x02\n" +
+	"\rArbiterStatus\x12\x14\n" +
+	"\x05ready\x18\x01 \x01(\bR\x05ready\x126\n" +
+	"\tcheck_age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bcheckAge\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x16\n" +
+	"\x06winner\x18\x04 \x01(\tR\x06winner\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12$\n" +
+	"\x0etake_over_node\x18\x06 \x01(\tR\ftakeOverNode\x12@\n" +
+	"\x0etake_over_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\ftakeOverTime\"b\n" +
 	"\fDeviceCounts\x12\x1b\n" +
 	"\twith_ipv4\x18\x01 \x01(\x04R\bwithIpv4\x12\x1b\n" +
 	"\twith_ipv6\x18\x02 \x01(\x04R\bwithIpv6\x12\x18\n" +
@@ -4866,12 +5012,15 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\x12#\n" +
 	"\rafter_restart\x18\x02 \x01(\bR\fafterRestart\x12\x1f\n" +
 	"\vclose_pools\x18\x03 \x01(\bR\n" +
-	"closePools\"z\n" +
+	"closePools\"\xfe\x01\n" +
 	"\x10TakeOverResponse\x12\x1c\n" +
 	"\tsurvivors\x18\x01 \x03(\tR\tsurvivors\x12\x16\n" +
 	"\x06absent\x18\x02 \x03(\tR\x06absent\x12\x14\n" +
 	"\x05doubt\x18\x03 \x01(\tR\x05doubt\x12\x1a\n" +
-	"\brecovery\x18\x04 \x01(\tR\brecovery\"\x7f\n" +
+	"\brecovery\x18\x04 \x01(\tR\brecovery\x12-\n" +
+	"\x04wait\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12-\n" +
+	"\x13absent_may_have_won\x18\x10 \x01(\bR\x10absentMayHaveWon\x12$\n" +
+	"\x0eabsent_has_won\x18\x11 \x01(\bR\fabsentHasWon\"\x7f\n" +
 	"\rSharedAddress\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
@@ -5155,196 +5304,201 @@ func file_admin_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_admin_v1_cluster_proto_goTypes = []any{
 	(NodeRole)(0),                      // 0: port67.admin.v1.NodeRole
 	(TroubleKind)(0),                   // 1: port67.admin.v1.TroubleKind
 	(*Node)(nil),                       // 2: port67.admin.v1.Node
 	(*GetStatusRequest)(nil),           // 3: port67.admin.v1.GetStatusRequest
 	(*GetStatusResponse)(nil),          // 4: port67.admin.v1.GetStatusResponse
-	(*DeviceCounts)(nil),               // 5: port67.admin.v1.DeviceCounts
-	(*Loss)(nil),                       // 6: port67.admin.v1.Loss
-	(*ListRelaysRequest)(nil),          // 7: port67.admin.v1.ListRelaysRequest
-	(*ListRelaysResponse)(nil),         // 8: port67.admin.v1.ListRelaysResponse
-	(*Relay)(nil),                      // 9: port67.admin.v1.Relay
-	(*ForgetRelayRequest)(nil),         // 10: port67.admin.v1.ForgetRelayRequest
-	(*ForgetRelayResponse)(nil),        // 11: port67.admin.v1.ForgetRelayResponse
-	(*TakeOverRequest)(nil),            // 12: port67.admin.v1.TakeOverRequest
-	(*TakeOverResponse)(nil),           // 13: port67.admin.v1.TakeOverResponse
-	(*SharedAddress)(nil),              // 14: port67.admin.v1.SharedAddress
-	(*UnservedClients)(nil),            // 15: port67.admin.v1.UnservedClients
-	(*Impairment)(nil),                 // 16: port67.admin.v1.Impairment
-	(*ListNodesRequest)(nil),           // 17: port67.admin.v1.ListNodesRequest
-	(*ListNodesResponse)(nil),          // 18: port67.admin.v1.ListNodesResponse
-	(*GetNodeRequest)(nil),             // 19: port67.admin.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),            // 20: port67.admin.v1.GetNodeResponse
-	(*ListForeignServersRequest)(nil),  // 21: port67.admin.v1.ListForeignServersRequest
-	(*ListForeignServersResponse)(nil), // 22: port67.admin.v1.ListForeignServersResponse
-	(*ForeignServer)(nil),              // 23: port67.admin.v1.ForeignServer
-	(*ExamineNodeRequest)(nil),         // 24: port67.admin.v1.ExamineNodeRequest
-	(*ExamineNodeResponse)(nil),        // 25: port67.admin.v1.ExamineNodeResponse
-	(*RenewCertificateRequest)(nil),    // 26: port67.admin.v1.RenewCertificateRequest
-	(*RenewCertificateResponse)(nil),   // 27: port67.admin.v1.RenewCertificateResponse
-	(*Authority)(nil),                  // 28: port67.admin.v1.Authority
-	(*GetAuthoritiesRequest)(nil),      // 29: port67.admin.v1.GetAuthoritiesRequest
-	(*GetAuthoritiesResponse)(nil),     // 30: port67.admin.v1.GetAuthoritiesResponse
-	(*AddAuthorityRequest)(nil),        // 31: port67.admin.v1.AddAuthorityRequest
-	(*AddAuthorityResponse)(nil),       // 32: port67.admin.v1.AddAuthorityResponse
-	(*RetireAuthorityRequest)(nil),     // 33: port67.admin.v1.RetireAuthorityRequest
-	(*RetireAuthorityResponse)(nil),    // 34: port67.admin.v1.RetireAuthorityResponse
-	(*CompareNodesRequest)(nil),        // 35: port67.admin.v1.CompareNodesRequest
-	(*CompareNodesResponse)(nil),       // 36: port67.admin.v1.CompareNodesResponse
-	(*GetTrafficRequest)(nil),          // 37: port67.admin.v1.GetTrafficRequest
-	(*GetTrafficResponse)(nil),         // 38: port67.admin.v1.GetTrafficResponse
-	(*Traffic)(nil),                    // 39: port67.admin.v1.Traffic
-	(*ServedInterface)(nil),            // 40: port67.admin.v1.ServedInterface
-	(*DrainNodeRequest)(nil),           // 41: port67.admin.v1.DrainNodeRequest
-	(*DrainNodeResponse)(nil),          // 42: port67.admin.v1.DrainNodeResponse
-	(*UndrainNodeRequest)(nil),         // 43: port67.admin.v1.UndrainNodeRequest
-	(*UndrainNodeResponse)(nil),        // 44: port67.admin.v1.UndrainNodeResponse
-	(*RemoveNodeRequest)(nil),          // 45: port67.admin.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 46: port67.admin.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 47: port67.admin.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 48: port67.admin.v1.TransferLeadershipResponse
-	(*CreateTokenRequest)(nil),         // 49: port67.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 50: port67.admin.v1.CreateTokenResponse
-	(*AdvanceTimeRequest)(nil),         // 51: port67.admin.v1.AdvanceTimeRequest
-	(*AdvanceTimeResponse)(nil),        // 52: port67.admin.v1.AdvanceTimeResponse
-	(*EndRecoveryRequest)(nil),         // 53: port67.admin.v1.EndRecoveryRequest
-	(*EndRecoveryResponse)(nil),        // 54: port67.admin.v1.EndRecoveryResponse
-	(*ForgetOldNodesRequest)(nil),      // 55: port67.admin.v1.ForgetOldNodesRequest
-	(*ForgetOldNodesResponse)(nil),     // 56: port67.admin.v1.ForgetOldNodesResponse
-	(*ConfirmRestoreRequest)(nil),      // 57: port67.admin.v1.ConfirmRestoreRequest
-	(*ConfirmRestoreResponse)(nil),     // 58: port67.admin.v1.ConfirmRestoreResponse
-	(*FinalizeUpgradeRequest)(nil),     // 59: port67.admin.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil),    // 60: port67.admin.v1.FinalizeUpgradeResponse
-	(*ListProgramsRequest)(nil),        // 61: port67.admin.v1.ListProgramsRequest
-	(*ListProgramsResponse)(nil),       // 62: port67.admin.v1.ListProgramsResponse
-	(*Program)(nil),                    // 63: port67.admin.v1.Program
-	(*RestartNodeRequest)(nil),         // 64: port67.admin.v1.RestartNodeRequest
-	(*RestartNodeResponse)(nil),        // 65: port67.admin.v1.RestartNodeResponse
-	(*BootFolder)(nil),                 // 66: port67.admin.v1.BootFolder
-	(*BootRefusal)(nil),                // 67: port67.admin.v1.BootRefusal
-	nil,                                // 68: port67.admin.v1.BootFolder.DigestsEntry
-	nil,                                // 69: port67.admin.v1.BootFolder.ContentsEntry
-	(*durationpb.Duration)(nil),        // 70: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 71: google.protobuf.Timestamp
-	(*ListAlarmsResponse)(nil),         // 72: port67.admin.v1.ListAlarmsResponse
-	(*GetActivityRequest)(nil),         // 73: port67.admin.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),        // 74: port67.admin.v1.GetActivityResponse
+	(*ArbiterStatus)(nil),              // 5: port67.admin.v1.ArbiterStatus
+	(*DeviceCounts)(nil),               // 6: port67.admin.v1.DeviceCounts
+	(*Loss)(nil),                       // 7: port67.admin.v1.Loss
+	(*ListRelaysRequest)(nil),          // 8: port67.admin.v1.ListRelaysRequest
+	(*ListRelaysResponse)(nil),         // 9: port67.admin.v1.ListRelaysResponse
+	(*Relay)(nil),                      // 10: port67.admin.v1.Relay
+	(*ForgetRelayRequest)(nil),         // 11: port67.admin.v1.ForgetRelayRequest
+	(*ForgetRelayResponse)(nil),        // 12: port67.admin.v1.ForgetRelayResponse
+	(*TakeOverRequest)(nil),            // 13: port67.admin.v1.TakeOverRequest
+	(*TakeOverResponse)(nil),           // 14: port67.admin.v1.TakeOverResponse
+	(*SharedAddress)(nil),              // 15: port67.admin.v1.SharedAddress
+	(*UnservedClients)(nil),            // 16: port67.admin.v1.UnservedClients
+	(*Impairment)(nil),                 // 17: port67.admin.v1.Impairment
+	(*ListNodesRequest)(nil),           // 18: port67.admin.v1.ListNodesRequest
+	(*ListNodesResponse)(nil),          // 19: port67.admin.v1.ListNodesResponse
+	(*GetNodeRequest)(nil),             // 20: port67.admin.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 21: port67.admin.v1.GetNodeResponse
+	(*ListForeignServersRequest)(nil),  // 22: port67.admin.v1.ListForeignServersRequest
+	(*ListForeignServersResponse)(nil), // 23: port67.admin.v1.ListForeignServersResponse
+	(*ForeignServer)(nil),              // 24: port67.admin.v1.ForeignServer
+	(*ExamineNodeRequest)(nil),         // 25: port67.admin.v1.ExamineNodeRequest
+	(*ExamineNodeResponse)(nil),        // 26: port67.admin.v1.ExamineNodeResponse
+	(*RenewCertificateRequest)(nil),    // 27: port67.admin.v1.RenewCertificateRequest
+	(*RenewCertificateResponse)(nil),   // 28: port67.admin.v1.RenewCertificateResponse
+	(*Authority)(nil),                  // 29: port67.admin.v1.Authority
+	(*GetAuthoritiesRequest)(nil),      // 30: port67.admin.v1.GetAuthoritiesRequest
+	(*GetAuthoritiesResponse)(nil),     // 31: port67.admin.v1.GetAuthoritiesResponse
+	(*AddAuthorityRequest)(nil),        // 32: port67.admin.v1.AddAuthorityRequest
+	(*AddAuthorityResponse)(nil),       // 33: port67.admin.v1.AddAuthorityResponse
+	(*RetireAuthorityRequest)(nil),     // 34: port67.admin.v1.RetireAuthorityRequest
+	(*RetireAuthorityResponse)(nil),    // 35: port67.admin.v1.RetireAuthorityResponse
+	(*CompareNodesRequest)(nil),        // 36: port67.admin.v1.CompareNodesRequest
+	(*CompareNodesResponse)(nil),       // 37: port67.admin.v1.CompareNodesResponse
+	(*GetTrafficRequest)(nil),          // 38: port67.admin.v1.GetTrafficRequest
+	(*GetTrafficResponse)(nil),         // 39: port67.admin.v1.GetTrafficResponse
+	(*Traffic)(nil),                    // 40: port67.admin.v1.Traffic
+	(*ServedInterface)(nil),            // 41: port67.admin.v1.ServedInterface
+	(*DrainNodeRequest)(nil),           // 42: port67.admin.v1.DrainNodeRequest
+	(*DrainNodeResponse)(nil),          // 43: port67.admin.v1.DrainNodeResponse
+	(*UndrainNodeRequest)(nil),         // 44: port67.admin.v1.UndrainNodeRequest
+	(*UndrainNodeResponse)(nil),        // 45: port67.admin.v1.UndrainNodeResponse
+	(*RemoveNodeRequest)(nil),          // 46: port67.admin.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 47: port67.admin.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 48: port67.admin.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 49: port67.admin.v1.TransferLeadershipResponse
+	(*CreateTokenRequest)(nil),         // 50: port67.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 51: port67.admin.v1.CreateTokenResponse
+	(*AdvanceTimeRequest)(nil),         // 52: port67.admin.v1.AdvanceTimeRequest
+	(*AdvanceTimeResponse)(nil),        // 53: port67.admin.v1.AdvanceTimeResponse
+	(*EndRecoveryRequest)(nil),         // 54: port67.admin.v1.EndRecoveryRequest
+	(*EndRecoveryResponse)(nil),        // 55: port67.admin.v1.EndRecoveryResponse
+	(*ForgetOldNodesRequest)(nil),      // 56: port67.admin.v1.ForgetOldNodesRequest
+	(*ForgetOldNodesResponse)(nil),     // 57: port67.admin.v1.ForgetOldNodesResponse
+	(*ConfirmRestoreRequest)(nil),      // 58: port67.admin.v1.ConfirmRestoreRequest
+	(*ConfirmRestoreResponse)(nil),     // 59: port67.admin.v1.ConfirmRestoreResponse
+	(*FinalizeUpgradeRequest)(nil),     // 60: port67.admin.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil),    // 61: port67.admin.v1.FinalizeUpgradeResponse
+	(*ListProgramsRequest)(nil),        // 62: port67.admin.v1.ListProgramsRequest
+	(*ListProgramsResponse)(nil),       // 63: port67.admin.v1.ListProgramsResponse
+	(*Program)(nil),                    // 64: port67.admin.v1.Program
+	(*RestartNodeRequest)(nil),         // 65: port67.admin.v1.RestartNodeRequest
+	(*RestartNodeResponse)(nil),        // 66: port67.admin.v1.RestartNodeResponse
+	(*BootFolder)(nil),                 // 67: port67.admin.v1.BootFolder
+	(*BootRefusal)(nil),                // 68: port67.admin.v1.BootRefusal
+	nil,                                // 69: port67.admin.v1.BootFolder.DigestsEntry
+	nil,                                // 70: port67.admin.v1.BootFolder.ContentsEntry
+	(*durationpb.Duration)(nil),        // 71: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 72: google.protobuf.Timestamp
+	(*ListAlarmsResponse)(nil),         // 73: port67.admin.v1.ListAlarmsResponse
+	(*GetActivityRequest)(nil),         // 74: port67.admin.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),        // 75: port67.admin.v1.GetActivityResponse
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
-	70, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
+	71, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
 	1,  // 2: port67.admin.v1.Node.trouble_kind:type_name -> port67.admin.v1.TroubleKind
 	2,  // 3: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
-	71, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
-	70, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
-	16, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
-	72, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
-	5,  // 8: port67.admin.v1.GetStatusResponse.devices:type_name -> port67.admin.v1.DeviceCounts
-	40, // 9: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
-	15, // 10: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	14, // 11: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
-	6,  // 12: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
-	6,  // 13: port67.admin.v1.GetStatusResponse.clean_stops:type_name -> port67.admin.v1.Loss
-	71, // 14: port67.admin.v1.GetStatusResponse.address_loss_time:type_name -> google.protobuf.Timestamp
-	9,  // 15: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
-	70, // 16: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
-	71, // 17: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
-	70, // 18: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
-	2,  // 19: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
-	2,  // 20: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
-	23, // 21: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	71, // 22: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	71, // 23: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	71, // 24: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
-	40, // 25: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	70, // 26: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	71, // 27: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
-	15, // 28: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	71, // 29: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
-	16, // 30: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
-	16, // 31: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
-	66, // 32: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	71, // 33: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
-	28, // 34: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 35: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 36: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	39, // 37: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	2,  // 38: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 39: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 40: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 41: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	70, // 42: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	71, // 43: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	70, // 44: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	63, // 45: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
-	2,  // 46: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	68, // 47: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	70, // 48: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
-	69, // 49: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
-	67, // 50: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
-	67, // 51: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
-	3,  // 52: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	17, // 53: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	19, // 54: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	41, // 55: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	43, // 56: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	45, // 57: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	47, // 58: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	12, // 59: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
-	7,  // 60: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
-	10, // 61: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
-	49, // 62: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	26, // 63: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
-	29, // 64: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
-	31, // 65: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
-	33, // 66: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
-	51, // 67: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	53, // 68: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	55, // 69: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
-	57, // 70: port67.admin.v1.ClusterService.ConfirmRestore:input_type -> port67.admin.v1.ConfirmRestoreRequest
-	59, // 71: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	61, // 72: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	64, // 73: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	35, // 74: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	21, // 75: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	24, // 76: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	37, // 77: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	73, // 78: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 79: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	18, // 80: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	20, // 81: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	42, // 82: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	44, // 83: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	46, // 84: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	48, // 85: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	13, // 86: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	8,  // 87: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	11, // 88: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	50, // 89: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	27, // 90: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	30, // 91: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	32, // 92: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	34, // 93: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	52, // 94: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	54, // 95: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	56, // 96: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
-	58, // 97: port67.admin.v1.ClusterService.ConfirmRestore:output_type -> port67.admin.v1.ConfirmRestoreResponse
-	60, // 98: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	62, // 99: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	65, // 100: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	36, // 101: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	22, // 102: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	25, // 103: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	38, // 104: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	74, // 105: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	79, // [79:106] is the sub-list for method output_type
-	52, // [52:79] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	72, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
+	71, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
+	17, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
+	73, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
+	6,  // 8: port67.admin.v1.GetStatusResponse.devices:type_name -> port67.admin.v1.DeviceCounts
+	41, // 9: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
+	16, // 10: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	15, // 11: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
+	7,  // 12: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
+	7,  // 13: port67.admin.v1.GetStatusResponse.clean_stops:type_name -> port67.admin.v1.Loss
+	72, // 14: port67.admin.v1.GetStatusResponse.address_loss_time:type_name -> google.protobuf.Timestamp
+	5,  // 15: port67.admin.v1.GetStatusResponse.arbiter:type_name -> port67.admin.v1.ArbiterStatus
+	71, // 16: port67.admin.v1.ArbiterStatus.check_age:type_name -> google.protobuf.Duration
+	72, // 17: port67.admin.v1.ArbiterStatus.take_over_time:type_name -> google.protobuf.Timestamp
+	10, // 18: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
+	71, // 19: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
+	72, // 20: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
+	71, // 21: port67.admin.v1.TakeOverResponse.wait:type_name -> google.protobuf.Duration
+	71, // 22: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	2,  // 23: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
+	2,  // 24: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
+	24, // 25: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
+	72, // 26: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	72, // 27: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	72, // 28: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	41, // 29: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
+	71, // 30: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	72, // 31: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	16, // 32: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	72, // 33: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
+	17, // 34: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
+	17, // 35: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
+	67, // 36: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
+	72, // 37: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	29, // 38: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
+	29, // 39: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	29, // 40: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	40, // 41: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 42: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 43: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 44: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 45: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	71, // 46: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	72, // 47: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	71, // 48: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	64, // 49: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
+	2,  // 50: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
+	69, // 51: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	71, // 52: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
+	70, // 53: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
+	68, // 54: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
+	68, // 55: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
+	3,  // 56: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	18, // 57: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	20, // 58: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	42, // 59: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	44, // 60: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	46, // 61: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	48, // 62: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	13, // 63: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	8,  // 64: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	11, // 65: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	50, // 66: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	27, // 67: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
+	30, // 68: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
+	32, // 69: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
+	34, // 70: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
+	52, // 71: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	54, // 72: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	56, // 73: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
+	58, // 74: port67.admin.v1.ClusterService.ConfirmRestore:input_type -> port67.admin.v1.ConfirmRestoreRequest
+	60, // 75: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	62, // 76: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	65, // 77: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	36, // 78: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	22, // 79: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	25, // 80: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	38, // 81: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	74, // 82: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 83: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	19, // 84: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	21, // 85: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	43, // 86: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	45, // 87: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	47, // 88: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	49, // 89: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	14, // 90: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	9,  // 91: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	12, // 92: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	51, // 93: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	28, // 94: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	31, // 95: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	33, // 96: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	35, // 97: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	53, // 98: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	55, // 99: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	57, // 100: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
+	59, // 101: port67.admin.v1.ClusterService.ConfirmRestore:output_type -> port67.admin.v1.ConfirmRestoreResponse
+	61, // 102: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	63, // 103: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	66, // 104: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	37, // 105: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	23, // 106: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	26, // 107: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	39, // 108: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	75, // 109: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	83, // [83:110] is the sub-list for method output_type
+	56, // [56:83] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }
@@ -5362,7 +5516,7 @@ func file_admin_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_cluster_proto_rawDesc), len(file_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   68,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -70,6 +70,7 @@ type ClusterServiceClient interface {
 	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
 	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
 	// recovery begins as after a restore. Never call it while the other half serves alone. It needs no quorum.
+	// If the nodes have an arbiter that does not decide, the call lasts up to 75 s longer.
 	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverResponse, error)
 	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
 	// seven days, and the nodes that receive them.
@@ -429,6 +430,7 @@ type ClusterServiceServer interface {
 	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
 	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
 	// recovery begins as after a restore. Never call it while the other half serves alone. It needs no quorum.
+	// If the nodes have an arbiter that does not decide, the call lasts up to 75 s longer.
 	TakeOver(context.Context, *TakeOverRequest) (*TakeOverResponse, error)
 	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
 	// seven days, and the nodes that receive them.

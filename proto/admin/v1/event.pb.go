@@ -162,25 +162,29 @@ const (
 	NodeEventKind_NODE_EVENT_KIND_REMOVED   NodeEventKind = 3
 	NodeEventKind_NODE_EVENT_KIND_DRAINED   NodeEventKind = 4
 	NodeEventKind_NODE_EVENT_KIND_UNDRAINED NodeEventKind = 5
+	// The node has won the arbiter's decision, and continues without the other of two nodes.
+	NodeEventKind_NODE_EVENT_KIND_TOOK_OVER_AUTOMATICALLY NodeEventKind = 16
 )
 
 // Enum value maps for NodeEventKind.
 var (
 	NodeEventKind_name = map[int32]string{
-		0: "NODE_EVENT_KIND_UNSPECIFIED",
-		1: "NODE_EVENT_KIND_JOINED",
-		2: "NODE_EVENT_KIND_CHANGED",
-		3: "NODE_EVENT_KIND_REMOVED",
-		4: "NODE_EVENT_KIND_DRAINED",
-		5: "NODE_EVENT_KIND_UNDRAINED",
+		0:  "NODE_EVENT_KIND_UNSPECIFIED",
+		1:  "NODE_EVENT_KIND_JOINED",
+		2:  "NODE_EVENT_KIND_CHANGED",
+		3:  "NODE_EVENT_KIND_REMOVED",
+		4:  "NODE_EVENT_KIND_DRAINED",
+		5:  "NODE_EVENT_KIND_UNDRAINED",
+		16: "NODE_EVENT_KIND_TOOK_OVER_AUTOMATICALLY",
 	}
 	NodeEventKind_value = map[string]int32{
-		"NODE_EVENT_KIND_UNSPECIFIED": 0,
-		"NODE_EVENT_KIND_JOINED":      1,
-		"NODE_EVENT_KIND_CHANGED":     2,
-		"NODE_EVENT_KIND_REMOVED":     3,
-		"NODE_EVENT_KIND_DRAINED":     4,
-		"NODE_EVENT_KIND_UNDRAINED":   5,
+		"NODE_EVENT_KIND_UNSPECIFIED":             0,
+		"NODE_EVENT_KIND_JOINED":                  1,
+		"NODE_EVENT_KIND_CHANGED":                 2,
+		"NODE_EVENT_KIND_REMOVED":                 3,
+		"NODE_EVENT_KIND_DRAINED":                 4,
+		"NODE_EVENT_KIND_UNDRAINED":               5,
+		"NODE_EVENT_KIND_TOOK_OVER_AUTOMATICALLY": 16,
 	}
 )
 
@@ -1769,14 +1773,15 @@ const file_admin_v1_event_proto_rawDesc = "" +
 	"\"RESERVATION_EVENT_KIND_UNSPECIFIED\x10\x00\x12\"\n" +
 	"\x1eRESERVATION_EVENT_KIND_CREATED\x10\x01\x12\"\n" +
 	"\x1eRESERVATION_EVENT_KIND_CHANGED\x10\x02\x12\"\n" +
-	"\x1eRESERVATION_EVENT_KIND_DELETED\x10\x03*\xc2\x01\n" +
+	"\x1eRESERVATION_EVENT_KIND_DELETED\x10\x03*\xef\x01\n" +
 	"\rNodeEventKind\x12\x1f\n" +
 	"\x1bNODE_EVENT_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NODE_EVENT_KIND_JOINED\x10\x01\x12\x1b\n" +
 	"\x17NODE_EVENT_KIND_CHANGED\x10\x02\x12\x1b\n" +
 	"\x17NODE_EVENT_KIND_REMOVED\x10\x03\x12\x1b\n" +
 	"\x17NODE_EVENT_KIND_DRAINED\x10\x04\x12\x1d\n" +
-	"\x19NODE_EVENT_KIND_UNDRAINED\x10\x05*\x83\x01\n" +
+	"\x19NODE_EVENT_KIND_UNDRAINED\x10\x05\x12+\n" +
+	"'NODE_EVENT_KIND_TOOK_OVER_AUTOMATICALLY\x10\x10*\x83\x01\n" +
 	"\rAlarmSeverity\x12\x1e\n" +
 	"\x1aALARM_SEVERITY_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15ALARM_SEVERITY_NOTICE\x10\x01\x12\x1a\n" +
