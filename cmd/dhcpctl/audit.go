@@ -88,7 +88,8 @@ func auditSubject(r *adminv1.AuditRecord) string {
 		return r.GetSubject() + ": " + changes[0] + "; …"
 	case len(changes) == 1:
 		return r.GetSubject() + ": " + changes[0]
-	case strings.HasPrefix(r.GetMethod(), "ReservationService/") && r.GetOutcome() == "granted":
+	case strings.HasPrefix(r.GetMethod(), "ReservationService/") && r.GetOutcome() == "granted",
+		r.GetMethod() == "Cluster/AutomaticTakeOver":
 		return cmp.Or(r.GetDescription(), r.GetSubject())
 	case r.GetMethod() == "AccessService/UpdateAccount" && len(r.GetDiff().GetObjects()) > 0:
 		return describeValues(r.GetDiff())

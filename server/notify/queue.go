@@ -120,7 +120,7 @@ func Wants(r *config.Receiver, e *history.Entry) bool {
 		kind = config.EventImport
 	case e.What.OfLease():
 		kind = config.EventLease
-	case e.What >= history.ReservationCreated:
+	case e.What.OfReservation():
 		kind = config.EventReservation
 	case e.What == history.Configured:
 		kind = config.EventConfig

@@ -69,7 +69,7 @@ func (e *Event) Encode() []byte {
 		RelayInfo: e.RelayInfo, VendorClass: e.VendorClass, Start: e.Start, Booked: e.Booked,
 	}
 	switch {
-	case e.What >= ReservationCreated:
+	case e.What.OfReservation():
 		l = lease.Lease{Start: lease.Instant(e.Number), Hostname: e.Hostname}
 		if e.Addr.IsValid() {
 			l.Client = lease.Key(e.Addr.String())
@@ -136,7 +136,7 @@ func (r *Raw) place() (a netip.Addr, bits uint8) {
 // Event returns the decoded event, which does not refer to r.
 func (r *Raw) Event() Event {
 	what := EventKind(r.fixed[0])
-	if what >= ReservationCreated {
+	if what.OfReservation() {
 		addr, _ := netip.ParseAddr(string(r.client))
 		return Event{
 			What: what, Author: string(r.author), Addr: addr, Hostname: string(r.host),

@@ -45,10 +45,15 @@ const (
 	ReservationCreated EventKind = 22 // these three concern reservations outside the configuration
 	ReservationChanged EventKind = 23
 	ReservationDeleted EventKind = 24
+
+	TookOver EventKind = 25 // one of two nodes took over automatically
 )
 
 // OfLease reports whether w is an event of a lease.
 func (w EventKind) OfLease() bool { return w < Configured }
+
+// OfReservation reports whether w is an event of a reservation.
+func (w EventKind) OfReservation() bool { return w >= ReservationCreated && w <= ReservationDeleted }
 
 // Event is one change of a lease, a node or the configuration.
 type Event struct {
@@ -67,8 +72,8 @@ type Event struct {
 	Booked      lease.Instant // end of the booking after the event
 	Author      string        // the operator who caused the event, or empty
 
-	// Node is set for the events Joined to Undrained. Revision and Comment are set for Configured. In these
-	// events all other fields except Author are zero.
+	// Node is set for the events Joined to Undrained, and for TookOver. Revision and Comment are set for
+	// Configured. In these events all other fields except Author are zero.
 	Node     storage.NodeID
 	Revision uint64
 	Comment  string
@@ -180,6 +185,10 @@ func appendOther(body []byte, c storage.Command, r *storage.Result) []byte {
 			node(Drained, c.ID)
 		} else {
 			node(Undrained, c.ID)
+		}
+	case storage.SetTicket:
+		if c.TookOver.Node != "" {
+			node(TookOver, c.TookOver.Node)
 		}
 	}
 	return body

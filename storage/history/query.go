@@ -51,7 +51,7 @@ func (q *Query) Match(r *Raw) bool {
 		return EventKind(r.fixed[0]) == Cleared || EventKind(r.fixed[0]) == Deleted
 	}
 	if q.Reservations {
-		return EventKind(r.fixed[0]) >= ReservationCreated
+		return EventKind(r.fixed[0]).OfReservation()
 	}
 	if q.Addr.IsValid() {
 		addr, bits := r.place()

@@ -75,6 +75,8 @@ func auditVerbs(method string) (verb, done string) {
 		return "resume", "resumed"
 	case "TakeOver":
 		return "take over", "took over"
+	case "AutomaticTakeOver":
+		return "take over", "automatically took over"
 	case "ForgetRelay", "ForgetOldNodes", "ForgetSync":
 		return "forget", "forgotten"
 	case "MuteAlarm":
@@ -119,7 +121,7 @@ func describeRecord(r *access.Record, changes []string) string {
 	}
 	switch method {
 	case "UpdateReservation", "ChangeReservations", "ImportReservations", "SyncSource", "PauseSource",
-		"PutSourceKey", "TakeOver", "MuteAlarm", "ReserveDevices":
+		"PutSourceKey", "TakeOver", "AutomaticTakeOver", "MuteAlarm", "ReserveDevices":
 		return done + " " + what
 	}
 	return what + " " + done

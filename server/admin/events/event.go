@@ -406,7 +406,7 @@ func (s *Service) describe(e *history.Entry) *adminv1.Event {
 		if r.GetComment() != "" {
 			out.Text += ": " + r.GetComment()
 		}
-	case e.What >= history.ReservationCreated:
+	case e.What.OfReservation():
 		r := reservations.EventOf(e)
 		out.Kind, out.Reservation = adminv1.EventKind_EVENT_KIND_RESERVATION, r
 		out.Text = fmt.Sprintf("reservation %d %s", e.Number,
@@ -418,6 +418,9 @@ func (s *Service) describe(e *history.Entry) *adminv1.Event {
 	default:
 		n := &adminv1.NodeEvent{
 			Kind: adminv1.NodeEventKind(e.What - history.Joined + 1), Id: string(e.Node), Name: string(e.Node),
+		}
+		if e.What == history.TookOver {
+			n.Kind = adminv1.NodeEventKind_NODE_EVENT_KIND_TOOK_OVER_AUTOMATICALLY
 		}
 		s.Cluster.Read(func(v storage.View) {
 			if known, ok := v.Node(e.Node); ok && known.Name != "" {
@@ -442,7 +445,7 @@ func (s *Service) eventID(e *history.Entry) string {
 	return fmt.Sprintf("%s-%d-%d", cluster, e.Index, e.Ordinal)
 }
 
-// wordOf returns an enum name in lower case without its prefix: LEASE_EVENT_KIND_BOUND becomes bound.
+// wordOf returns an enum name as words without its prefix: LEASE_EVENT_KIND_BOUND becomes bound.
 func wordOf(constant, prefix string) string {
-	return strings.ToLower(strings.TrimPrefix(constant, prefix))
+	return strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(constant, prefix)), "_", " ")
 }
