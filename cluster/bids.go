@@ -106,6 +106,8 @@ func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequ
 	defer t.bidding.Unlock()
 	result, err := t.n.taker.TakeOver(ctx, request, terms)
 	result.Wait = byHand.Wait
+	result.AbsentMayHaveWon = byHand.Doubt != ""
+	result.AbsentHasWon = verdict == arbitration.Lost
 	return result, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -361,6 +362,9 @@ func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 		out.text, more = alarmWithRemedy(all[max(worst, 0)]), more-1
 	} else {
 		out.text = checks.Summary(st)
+	}
+	if words := checks.DescribeTakeOver(st, time.Now()); words != "" {
+		out.text += "; " + words
 	}
 	if more > 0 && out.level == levelOK {
 		out.text += fmt.Sprintf(" (notices and muted alarms: %d)", more)

@@ -44,7 +44,8 @@ func clusterStatus(inv *invocation.Invocation) *cobra.Command {
 		Long: `Show the quorum, the leader and all nodes, as seen by one node, and the problems of
 dhcpctl status. The command works without a quorum.
 
-The quorum line shows how many more nodes can fail without a loss of the quorum. The lines
+The quorum line shows how many more nodes can fail without a loss of the quorum. For two
+nodes with an arbiter, it says whether they survive the loss of either node. The lines
 "if lost" say what clients would notice after the failure of each node and each room.
 
 In the table, * marks the node that answers this command. LAG is the number of log entries
@@ -89,9 +90,14 @@ func statusForPeople(inv *invocation.Invocation, st *adminv1.GetStatusResponse, 
 	p.Add("quorum", st.GetQuorumMargin())
 	addAddressLoss(&p, st)
 	addLosses(&p, st)
-	if checks.IsPair(st.GetNodes()) && st.GetHasQuorum() {
+	switch a := st.GetArbiter(); {
+	case a.GetReady(), a.GetWinner() != "": // The line quorum has the text.
+	case a.GetText() != "":
+		p.Add("arbiter", a.GetText())
+	case checks.IsPair(st.GetNodes()) && st.GetHasQuorum():
 		p.Add("two nodes", checks.PairAdvice)
 	}
+	addTakeOver(&p, st)
 	p.Add("log", logProgress(st))
 	digest := st.GetDigest()
 	if !wide && len(digest) > digestLenShown {

@@ -238,7 +238,8 @@ func causes() map[string]cause {
 				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), delivery.Stuck{Since: s.Last - 2000, Ends: s.Last + 1000}
 			}
 		}),
-		"devices_stuck": stuck(waiting.Stranger),
+		"arbiter_failing": readOnlyArbiter,
+		"devices_stuck":   stuck(waiting.Stranger),
 		"port_closed": func(c *troubled) {
 			c.options.ClosedPorts = ports.New(slog.New(slog.DiscardHandler), nil)
 			c.options.ClosedPorts.Note("kea.listen", errors.New("in use"))

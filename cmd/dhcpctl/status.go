@@ -74,7 +74,12 @@ func printStatus(inv *invocation.Invocation, c *cobra.Command, st *adminv1.GetSt
 	var p output.Pairs
 	p.Add("nodes", fmt.Sprintf("%d of %d running; leader: %s; answered by %s", runningNodes(st),
 		len(st.GetNodes()), cmp.Or(st.GetLeaderName(), "none known"), nameOr(st.GetNodeName(), st.GetNodeId())))
-	p.Add("survives", st.GetQuorumMargin())
+	if st.GetArbiter().GetReady() { // The sentence begins with the usual label.
+		p.Add("cluster", st.GetQuorumMargin())
+	} else {
+		p.Add("survives", st.GetQuorumMargin())
+	}
+	addTakeOver(&p, st)
 	addAddressLoss(&p, st)
 	if wide {
 		addLosses(&p, st)

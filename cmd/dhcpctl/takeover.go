@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,8 @@ import (
 	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/diag/checks"
+	"port67/storage/membership"
 )
 
 // addLosses adds what clients would notice after each failure. Failures with the same effect share a line.
@@ -33,6 +36,13 @@ func addLosses(p *output.Pairs, st *adminv1.GetStatusResponse) {
 			all = append(all[:named:named], fmt.Sprint(len(all)-named, " more"))
 		}
 		p.Add("not judged", "no node has received a broadcast from "+humanize.List(all, "or"))
+	}
+}
+
+// addTakeOver adds the last automatic take-over, if there was one.
+func addTakeOver(p *output.Pairs, st *adminv1.GetStatusResponse) {
+	if words := checks.DescribeTakeOver(st, time.Now()); words != "" {
+		p.Add("take-over", words)
 	}
 }
 
@@ -62,24 +72,34 @@ It does no harm if the absent nodes are cut off and have no quorum. If they serv
 too, the two sides can give one address to two clients, and all nodes stop serving when
 they meet. A node of two also serves alone after the other has stopped cleanly.
 If you cannot rule out that the absent nodes served alone before they failed, use
---close-pools.`,
+--close-pools.
+
+Two nodes with an arbiter take over by themselves, and this command asks the arbiter too.
+If the other node has won, a recovery begins, and that node must stay switched off. If the
+arbiter does not decide, a recovery also begins. The command then first waits for up to
+75 seconds, until the other node can no longer take over automatically.`,
 		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			takeOver := func(validateOnly bool) (*adminv1.TakeOverResponse, error) {
 				request.ValidateOnly = validateOnly
-				return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-					adminv1.ClusterServiceClient.TakeOver, request)
+				return invocation.CallWithin(inv, c, membership.TakeOverWaitMax+invocation.WaitLong,
+					adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.TakeOver, request)
 			}
 			resp, err := takeOver(true)
 			if err != nil {
 				return err
 			}
-			if err = inv.Confirm(c, "%s", takeOverQuestion(resp)); err == nil && !inv.DryRun {
-				resp, err = takeOver(false)
-			}
-			if err != nil {
+			if err := inv.Confirm(c, "%s", takeOverQuestion(resp)); err != nil {
 				return err
+			}
+			if resp.GetWait() != nil {
+				fmt.Fprintln(inv.Err, describeWait(resp))
+			}
+			if !inv.DryRun {
+				if resp, err = takeOver(false); err != nil {
+					return err
+				}
 			}
 			return inv.Report(resp, "%s", takeOverResult(resp))
 		},
@@ -91,6 +111,13 @@ If you cannot rule out that the absent nodes served alone before they failed, us
 	return invocation.AboutOneNode(c)
 }
 
+// describeWait says what a take-over waits for.
+func describeWait(r *adminv1.TakeOverResponse) string {
+	seconds := (r.GetWait().AsDuration() + time.Second - 1) / time.Second
+	return fmt.Sprintf("the arbiter does not decide, so the take-over waits for up to %d s, until %s can no "+
+		"longer take over automatically", seconds, humanize.List(r.GetAbsent(), "and"))
+}
+
 func takeOverQuestion(r *adminv1.TakeOverResponse) string {
 	absent := humanize.List(r.GetAbsent(), "or")
 	question := fmt.Sprintf("Continue with %s, and without %s? ", humanize.List(r.GetSurvivors(), "and"),
@@ -99,10 +126,14 @@ func takeOverQuestion(r *adminv1.TakeOverResponse) string {
 		return question + "That is safe only if nobody has run this command on " + absent + " since the " +
 			"failure, or will. If somebody may have run it, answer no, and use --close-pools. Are you sure?"
 	}
-	return question + "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no " +
-		"address from a pool for about twice its longest lease. That is safe if the clock here is right, and " +
-		absent + " does not serve alone from now on. If the disk here is from an older time, " + absent + " may " +
-		"be doing so without any command, so switch it off if you cannot check it. Are you sure?"
+	question += "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no address from " +
+		"a pool for about twice its longest lease. That is safe if the clock here is right, and " + absent
+	if r.GetAbsentMayHaveWon() {
+		return question + " is switched off. If " + absent + " is running, answer no, and repair the connection " +
+			"between the nodes. Is " + absent + " switched off?"
+	}
+	return question + " does not serve alone from now on. If the disk here is from an older time, " + absent +
+		" may be doing so without any command, so switch it off if you cannot check it. Are you sure?"
 }
 
 func takeOverResult(r *adminv1.TakeOverResponse) string {
@@ -110,12 +141,21 @@ func takeOverResult(r *adminv1.TakeOverResponse) string {
 	if r.GetDoubt() == "" {
 		return "the cluster continues with " + here + "; " + there + " will join again automatically"
 	}
+	absent := "if the only cause is a restart, start " + there + ": from feature level 7, that opens the pools"
+	switch {
+	case r.GetAbsentHasWon():
+		absent = "keep " + there + " switched off, because it serves alone whenever it runs without a connection " +
+			"to " + here + "; see \"Both sides have taken over\" in docs/operations/two-machines.md"
+	case r.GetAbsentMayHaveWon():
+		absent = "start " + there + " only when it can reach " + here + "; that opens the pools, unless " +
+			there + " has taken over or you have used --close-pools"
+	}
 	return "the cluster continues with " + here + ", and without " + there + "\n" +
 		"leases may be missing, because " + r.GetDoubt() + "\n" +
 		cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its longest lease") + "\n" +
 		"recent changes of reservations or settings may be missing too: repeat them now, because a reserved " +
 		"address is served at once, and longer leases need a longer recovery\n" +
-		"if the only cause is a restart, start " + there + ": from feature level 7, that opens the pools\n" +
+		absent + "\n" +
 		"if new clients cannot wait, run dhcpctl cluster recovery end --probe; a sleeping device may then lose " +
 		"its address"
 }

@@ -114,6 +114,10 @@ groups:
         for: 10m
         annotations: {summary: One more failure stops new leases, description: *status}
 
+      - alert: Port67ArbiterFails
+        expr: job:port67_problems:max{kind="arbiter_failing"}
+        annotations: {summary: A node cannot use the arbiter, description: *status}
+
       - alert: Port67CallsFail
         expr: subject:port67_problems:max{kind="calls_fail"}
         for: 1m

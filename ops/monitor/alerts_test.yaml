@@ -278,6 +278,7 @@ tests:
       - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="foreign_server", severity="critical", interface="eth0"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="address_shared", severity="critical", muted="false"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="recovery_running", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="arbiter_failing", severity="warning", muted="false"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="no_margin", severity="warning", muted="false"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="calls_fail", severity="warning", muted="false"}', values: 1x70}
       - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="offers_untaken", severity="warning", muted="false"}', values: 1x70}
@@ -335,6 +336,7 @@ tests:
           - {labels: '{alertname="Port67ForeignServer", job="port67", cluster="a", kind="foreign_server", severity="critical", interface="eth0"}', value: 1}
           - {labels: '{alertname="Port67SharedAddress", job="port67", cluster="a", kind="address_shared", severity="critical"}', value: 1}
           - {labels: '{alertname="Port67Recovers", job="port67", cluster="a", kind="recovery_running", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67ArbiterFails", job="port67", cluster="a", kind="arbiter_failing", severity="warning"}', value: 1}
           - {labels: '{alertname="Port67NoMargin", job="port67", cluster="a", kind="no_margin", severity="warning"}', value: 1}
           - {labels: '{alertname="Port67CallsFail", job="port67", cluster="a", kind="calls_fail", severity="warning"}', value: 1}
           - {labels: '{alertname="Port67OffersUntaken", job="port67", cluster="a", kind="offers_untaken", severity="warning", instance="n1", site="east"}', value: 1}

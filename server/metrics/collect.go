@@ -9,6 +9,7 @@ import (
 	"port67/server"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // Stats is a snapshot of a node's state in the cluster.
@@ -27,6 +28,8 @@ type Stats struct {
 	// LossesBearable is the number of voters that can still fail without losing the quorum, or −1 if the quorum
 	// is lost.
 	LossesBearable int
+	// Arbiter says whether one of two nodes can take over by itself.
+	Arbiter membership.Arbiter
 	// CommitTime is the usual time from a proposal of this node to its result, or 0 if it is unknown.
 	CommitTime time.Duration
 	// SnapshotAge is the time since the last snapshot of this node; negative if there is none.
@@ -88,6 +91,8 @@ type collector struct {
 	term, commit, applied, lag, leader, leaderKnown, voters, alive, tolerance, snapshotAge    gauge
 	historyLost, leaseLog, logDropped, spansDropped, queries, diskFree, diskSize, certificate gauge
 	commitTime, lossStops, lossSubnets                                                        gauge
+
+	arbiter arbiterGauges
 }
 
 func newCollector(o *Options) *collector {
@@ -112,7 +117,8 @@ func newCollector(o *Options) *collector {
 			"Remaining time of the recovery after a restore, or 0. New clients get no address from a pool "+
 				"until that pool has recovered."),
 
-		pools: newPools(),
+		pools:   newPools(),
+		arbiter: newArbiterGauges(),
 
 		term:   newGauge("raft_term", "Raft term."),
 		commit: newGauge("raft_commit_index", "Index of the last log entry that is known to be committed."),
@@ -160,7 +166,7 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 		c.term, c.commit, c.applied, c.lag, c.leader, c.leaderKnown,
 		c.voters, c.alive, c.tolerance, c.snapshotAge, c.historyLost, c.leaseLog, c.queries,
 		c.diskFree, c.diskSize, c.certificate, c.logDropped, c.spansDropped, c.commitTime, c.lossStops,
-		c.lossSubnets,
+		c.lossSubnets, c.arbiter.ready, c.arbiter.fault, c.arbiter.tookOver,
 	}
 	for _, g := range append(own, c.pools.all()...) {
 		to <- g.desc
@@ -195,6 +201,7 @@ func (c *collector) collectStats(to chan<- prometheus.Metric, s Stats) {
 	c.voters.send(to, float64(s.Voters))
 	c.alive.send(to, float64(s.VotersAlive))
 	c.tolerance.send(to, float64(s.LossesBearable))
+	c.arbiter.collect(to, &s.Arbiter)
 	c.historyLost.send(to, float64(s.HistoryLost))
 	c.leaseLog.send(to, s.LeaseLogBehind.Seconds())
 	c.logDropped.send(to, float64(s.LogDropped))

@@ -19,6 +19,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // reader is a server.Reader on one state.
@@ -52,6 +53,10 @@ func full(t *testing.T) *Metrics {
 				Term: 7, CommitIndex: 12, AppliedIndex: 11, LagEntries: 1, Leader: true, LeaderKnown: true,
 				Voters: 3, VotersAlive: 2, SnapshotAge: 90 * time.Second, DiskFree: 3 << 30, DiskSize: 9 << 30,
 				CertificateLeft: 100 * 24 * time.Hour, CommitTime: time.Millisecond,
+				Arbiter: membership.Arbiter{
+					Used: true, TookOver: "n1", TookOverAt: time.Unix(900, 0),
+					Problems: []membership.ArbiterProblem{{Node: "n2", Fault: membership.OtherTicket}},
+				},
 			}
 		},
 		Losses: func() []Loss { return []Loss{{Node: "n1", Subnets: 1}, {Room: "east", QuorumLost: true}} },
@@ -169,10 +174,23 @@ func TestMetrics_Values(t *testing.T) {
 	}
 	for _, part := range []string{
 		`port67_exchange_seconds_count{type="inform"}`,
-		"port67_raft_snapshot_age_seconds", "port67_state_index",
+		"port67_raft_snapshot_age_seconds", "port67_state_index", "port67_arbiter", "port67_automatic",
 	} {
 		if strings.Contains(got, part) {
 			t.Errorf("scrape has %s, which was never recorded", part)
+		}
+	}
+}
+
+func TestMetrics_Arbiter(t *testing.T) {
+	_, got := get(t, full(t), "/metrics")
+	for _, line := range []string{
+		`port67_arbiter_ready 0`,
+		`port67_arbiter_fault{fault="other_ticket",node="n2"} 1`,
+		`port67_automatic_take_over_timestamp_seconds{node="n1"} 900`,
+	} {
+		if !strings.Contains(got, line+"\n") {
+			t.Errorf("scrape has no line %s", line)
 		}
 	}
 }

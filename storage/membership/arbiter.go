@@ -1,6 +1,13 @@
 package membership
 
-import "time"
+import (
+	"time"
+
+	"port67/storage"
+)
+
+// TakeOverWaitMax is the maximum time for which a take-over by hand waits if the arbiter does not decide.
+const TakeOverWaitMax = 75 * time.Second
 
 // Arbiter says whether one of two nodes can take over by itself (design/rooms.md#the-arbiter).
 type Arbiter struct {
@@ -10,6 +17,8 @@ type Arbiter struct {
 	// checks. Otherwise Obstacle or Problems say why not.
 	Ready   bool
 	Checked time.Duration
+	// CanWin holds the members that would take over if the other failed now.
+	CanWin []storage.NodeID
 	// Obstacle is a clause that says why the members cannot use an arbiter now; empty: they can.
 	Obstacle string
 	Problems []ArbiterProblem
@@ -25,7 +34,7 @@ type Arbiter struct {
 type ArbiterProblem struct {
 	Node   string // its name
 	Fault  ArbiterFault
-	Detail string // the text of the error; may be empty
+	Detail string // the text of the error, as one short line; may be empty
 }
 
 // ArbiterFault is a kind of ArbiterProblem. The numbers are sent between nodes.
@@ -39,3 +48,19 @@ const (
 	ArbiterAcceptsAll                         // a swap from a wrong value has succeeded
 	OtherTicket                               // the arbiter lacks the ticket of the log
 )
+
+// String returns the value of the label fault in the metrics.
+func (f ArbiterFault) String() string {
+	switch f {
+	case NoArbiter:
+		return "no_key"
+	case ArbiterUnwritable:
+		return "unwritable"
+	case ArbiterAcceptsAll:
+		return "accepts_all"
+	case OtherTicket:
+		return "other_ticket"
+	case ArbiterFails:
+	}
+	return "unreachable" // A later release may have further faults.
+}

@@ -1,18 +1,24 @@
 package arbitration
 
 import (
-	"slices"
+	"strings"
+	"unicode"
 
 	"port67/internal/feature"
+	"port67/internal/humanize"
 	"port67/storage"
 	"port67/storage/membership"
+	"port67/storage/membership/redundancy"
 )
+
+// detailMax is the maximum length of the text of an error in bytes. A command may print anything.
+const detailMax = 200
 
 // Outlook returns whether a cluster survives the loss of either node, or why not. reports has the last report
 // of each member that has sent one, and ticket is that of the state.
 func Outlook(s *membership.Status, ticket string, reports map[storage.NodeID]Report) membership.Arbiter {
 	var out membership.Arbiter
-	members := slices.DeleteFunc(slices.Clone(s.Members), func(m membership.Member) bool { return m.Node.Removed })
+	members := redundancy.SiteOf(s.Members).Members
 	for _, m := range members {
 		out.Used = out.Used || reports[m.Node.ID].HasArbiter
 		if m.Node.ID != s.Self && m.Node.ID == Bidder(reports[s.Self].Stored) && s.Leader == "" {
@@ -23,19 +29,23 @@ func Outlook(s *membership.Status, ticket string, reports map[storage.NodeID]Rep
 		return out
 	}
 	out.Obstacle = obstacle(s, members)
-	out.Ready = out.Obstacle == ""
+	whole := out.Obstacle == ""
 	for _, m := range members {
 		r, known := reports[m.Node.ID]
-		if !known || !m.Alive || len(members) != 2 {
-			out.Ready = false
+		// A release without tickets cannot have the key, so a rolling upgrade is no fault.
+		if !known || !m.Alive || len(members) != 2 || !r.HasArbiter && m.Node.Level < feature.Tickets {
 			continue
 		}
-		out.Ready = out.Ready && r.canWin(ticket)
+		if whole && r.canWin(ticket) {
+			out.CanWin = append(out.CanWin, m.Node.ID)
+		}
 		out.Checked = max(out.Checked, r.Age)
-		if fault := r.faultFor(ticket, out.Obstacle == ""); fault != 0 {
-			out.Problems = append(out.Problems, membership.ArbiterProblem{Node: m.Node.Name, Fault: fault, Detail: r.Detail})
+		if fault := r.faultFor(ticket, whole); fault != 0 {
+			problem := membership.ArbiterProblem{Node: m.Node.Name, Fault: fault, Detail: shortLine(r.Detail)}
+			out.Problems = append(out.Problems, problem)
 		}
 	}
+	out.Ready = len(out.CanWin) == 2
 	if !out.Ready && out.Obstacle == "" && len(out.Problems) == 0 {
 		out.Obstacle = "the nodes are still agreeing on a ticket"
 	}
@@ -77,4 +87,11 @@ func (r *Report) faultFor(ticket string, whole bool) membership.ArbiterFault {
 		return membership.OtherTicket
 	}
 	return r.Fault
+}
+
+// shortLine returns the beginning of a text as one line of printable characters.
+func shortLine(text string) string {
+	text = strings.ToValidUTF8(humanize.Abbreviate(text, detailMax), "?")
+	words := strings.FieldsFunc(text, func(c rune) bool { return c == ' ' || !unicode.IsPrint(c) })
+	return strings.Join(words, " ")
 }

@@ -66,7 +66,7 @@ func statsOf(s membership.Status, now time.Time) metrics.Stats {
 	out := metrics.Stats{
 		Term: s.Term, CommitIndex: s.CommitIndex, AppliedIndex: s.AppliedIndex, Leader: s.Leader == s.Self,
 		LeaderKnown: s.Leader != "", LossesBearable: s.LossesBearable, SnapshotAge: -1,
-		DiskFree: s.Disk.Free, DiskSize: s.Disk.Total, CommitTime: s.CommitTime,
+		DiskFree: s.Disk.Free, DiskSize: s.Disk.Total, CommitTime: s.CommitTime, Arbiter: s.Arbiter,
 	}
 	if !s.SnapshotAt.IsZero() {
 		// If the clock was set back, report age 0, because a negative age means that there is no snapshot.

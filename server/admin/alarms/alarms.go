@@ -73,7 +73,15 @@ func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 		if st.ServedWithoutQuorum > 0 {
 			details = "the quorum is lost: " + describeNoQuorum(st) + ", and their leases gradually expire"
 		}
-		alarms.add(quorumLost.of("", &Alarm{Subject: "quorum", Text: quorumMargin(*st), Details: details}))
+		if hasLost(st) {
+			details = "this node has lost the quorum"
+		}
+		a := quorumLost.of("", &Alarm{Subject: "quorum", Text: quorumMargin(*st), Details: details})
+		if remedy := remedyWithoutQuorum(st); remedy != "" {
+			a.Remedy = remedy
+			a.Page = "operations/two-machines.md"
+		}
+		alarms.add(a)
 	case !fi.alarms.leaderless.IsZero() && without >= settleTime:
 		alarms.add(noLeader.of("", &Alarm{
 			Subject: "leader", Text: "new clients get no address, although a majority is running",
@@ -85,7 +93,8 @@ func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 		}))
 	}
 	nodes := NodesOf(*st)
-	addMargin(alarms, st, nodes, outlook)
+	fi.addArbiter(alarms, st)
+	fi.addMargin(alarms, st, nodes, outlook)
 	hasQuorum := st.LossesBearable >= 0 && st.Leader != ""
 	unconfigured := checks.Unconfigured(hasQuorum, st.Revision, st.AppliedIndex, st.CommitIndex)
 	if unconfigured {
@@ -148,12 +157,13 @@ func (fi *Evaluator) addRecovery(alarms raised) {
 }
 
 // addMargin adds the alarm about a cluster that cannot lose another node.
-func addMargin(alarms raised, st *membership.Status, nodes []*adminv1.Node, outlook *Outlook) {
+func (fi *Evaluator) addMargin(alarms raised, st *membership.Status, nodes []*adminv1.Node, outlook *Outlook,
+) {
 	a := &Alarm{Subject: "margin", Text: "if one more node fails, the quorum is lost"}
 	switch {
 	case st.LossesBearable < 0:
 		return
-	case st.LossesBearable > 0:
+	case st.LossesBearable > 0, st.Arbiter.Ready:
 		losses := outlook.Losses()
 		at := slices.IndexFunc(losses, func(l *adminv1.Loss) bool {
 			return l.GetNode() != "" && l.GetQuorumLost() && l.GetRemedy() == "" // A full disk has its own alarm.
@@ -163,14 +173,15 @@ func addMargin(alarms raised, st *membership.Status, nodes []*adminv1.Node, outl
 		}
 		a.Text = "only " + losses[at].GetNode() + " serves clients: if it fails, there are no new leases anywhere"
 		a.Remedy = "let a second node serve clients: add a node, or set witness: off on one"
+	case fi.alarms.arbiter.settling():
+		return
 	case checks.IsPair(nodes):
-		a.Text = "if one of the two nodes fails, new clients get no address until you act"
-		a.Remedy = checks.PairAdvice
+		describePair(a, st)
 	case len(nodes) >= 3 && describeLearners(*st) != "":
 		a.Text = "the cluster can lose no node until the new nodes have their votes"
 		a.Remedy = "wait: a new node gets its vote when it has kept up with the log for ten seconds"
 	}
-	a.Details = a.GetText()
+	a.Details = cmp.Or(a.GetDetails(), a.GetText())
 	alarms.add(noMargin.of("", a))
 }
 

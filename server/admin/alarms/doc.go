@@ -3,8 +3,8 @@
 // found.
 //
 // kinds.go has the table of all kinds, and order.go says which kind explains another. evaluator.go evaluates
-// the alarms that all nodes derive (alarms.go), and those that only one node can see (machine.go,
-// unserved.go). mute.go applies the mutes, and history.go remembers past alarms.
+// the alarms that all nodes derive (alarms.go, arbiter.go), and those that only one node can see
+// (machine.go, unserved.go). mute.go applies the mutes, and history.go remembers past alarms.
 //
 // This package is a shell.
 package alarms

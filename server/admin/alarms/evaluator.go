@@ -168,6 +168,8 @@ type alarms struct {
 	peers peerAlarms
 	diary diary
 	pause pauseWatch
+	// arbiter delays the alarms about the arbiter.
+	arbiter arbiterWatch
 	// leaderless is the time since which the evaluations have found a quorum without a leader, or zero.
 	leaderless time.Time
 	// audited is the number of the last audit record that was searched for backups.

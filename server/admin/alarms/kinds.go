@@ -77,6 +77,7 @@ const (
 	diskLow
 	diskSlow
 	nodeFar
+	arbiterFailing
 	noMargin
 	nodeDrained
 	linkAtRisk
@@ -202,6 +203,8 @@ var alarmKinds = [...]struct {
 		"stop other programs that write to the disk"},
 	nodeFar: {"node_far", weakens, "cluster", "Node NAME is too far away", "datacentre.md#distance",
 		"set peer.round-trip in the node files"},
+	arbiterFailing: {"arbiter_failing", weakens, "cluster", "The arbiter does not work for NAME",
+		"operations/two-machines.md#the-arbiter-does-not-work", "repair the arbiter"},
 	noMargin: {"no_margin", weakens, "cluster", "One more failure stops new leases",
 		"datacentre.md#what-the-cluster-survives",
 		"start the nodes that are not responding, or add nodes (dhcpctl cluster token), so that there " +

@@ -19,7 +19,8 @@ func (k alarmKind) explains(other alarmKind) bool {
 	case noLeader, commitsStalled, nodeTrouble:
 		return k == callsFail || k == diskSlow && other != nodeTrouble || k == disksFull && other == commitsStalled
 	case noMargin:
-		return k == nodeNotResponding || k == nodeTrouble || k == callsFail || k == nodeDrained
+		return k == nodeNotResponding || k == nodeTrouble || k == callsFail || k == nodeDrained ||
+			k == arbiterFailing
 	}
 	return false
 }

@@ -2,6 +2,7 @@ package alarms
 
 import (
 	"fmt"
+	"math/bits"
 	"net/netip"
 	"slices"
 	"strings"
@@ -49,6 +50,7 @@ type Outlook struct {
 	*redundancy.Site
 	Quorate  bool
 	now      []redundancy.Set // the result of Serving without a failure
+	canWin   redundancy.Set   // the members of a pair that would take over automatically
 	Segments []*coverage.Segment
 	Unjudged []string
 	noQuorum []string // the subnets whose reserved devices are served without a quorum
@@ -63,6 +65,7 @@ type Outlook struct {
 func (fi *Evaluator) Outlook(st *membership.Status, maxAge time.Duration) *Outlook {
 	o := &Outlook{Site: redundancy.SiteOf(st.Members), victims: fi.victimsByCause()}
 	o.Quorate, o.now = st.LossesBearable >= 0 && o.HasQuorum(0), o.Serving(0)
+	o.canWin = o.Where(func(m *membership.Member) bool { return slices.Contains(st.Arbiter.CanWin, m.Node.ID) })
 	var c *config.Compiled
 	fi.Cluster.Read(func(v storage.View) { c = v.Config() })
 	if c == nil {
@@ -122,6 +125,16 @@ func SubnetsOn(l *config.Link) (names []string) {
 // other nodes are unproven. That is normal for a while after a start, and if a relay agent sends to a shared
 // address.
 func (o *Outlook) Loss(lost redundancy.Set) (l *adminv1.Loss, harmless bool) {
+	if lost.Len() != 1 || o.canWin&^lost == 0 || o.HasQuorum(lost) {
+		return o.lossOf(lost, "clients notice nothing", "clients should notice nothing")
+	}
+	const pause = "new clients wait up to 10 s for the automatic take-over"
+	return o.Yielded(bits.TrailingZeros64(uint64(lost))).lossOf(lost, pause, pause)
+}
+
+// lossOf is Loss without an automatic take-over. proven and unproven describe a loss after which all clients
+// are served, depending on the evidence for that.
+func (o *Outlook) lossOf(lost redundancy.Set, proven, unproven string) (l *adminv1.Loss, harmless bool) {
 	l, serving := &adminv1.Loss{QuorumLost: !o.HasQuorum(lost)}, o.Serving(lost)
 	// These are parts of the unproven subnets: no other node is known to receive their messages, or the replies
 	// of the other nodes seem to be lost.
@@ -160,11 +173,10 @@ func (o *Outlook) Loss(lost redundancy.Set) (l *adminv1.Loss, harmless bool) {
 	case len(unheard) > 0:
 		l.Text = "not known yet whether another node receives the broadcasts of " + some(sortedOnce(unheard))
 	case len(l.GetUnprovenSubnets()) > 0:
-		l.Text = "clients should notice nothing, but no other node has served a client yet in " +
-			some(l.GetUnprovenSubnets())
+		l.Text = unproven + ", but no other node has served a client yet in " + some(l.GetUnprovenSubnets())
 		return l, true
 	default:
-		l.Text = "clients notice nothing"
+		l.Text = proven
 	}
 	return l, false
 }

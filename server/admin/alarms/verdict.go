@@ -53,7 +53,7 @@ func confirmation(at time.Time) string {
 // MarginWith completes the description of the quorum with the failures that clients would notice.
 func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
 	margin := quorumMargin(*st)
-	if st.LossesBearable < 1 || st.Leader == "" {
+	if st.LossesBearable < 1 && !st.Arbiter.Ready || st.Leader == "" {
 		return margin
 	}
 	var noticed []string
@@ -70,7 +70,7 @@ func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
 	switch {
 	case len(noticed) > 0:
 		return margin + ", but clients would notice the loss of " + humanize.List(noticed, "or")
-	case rooms > 1 && allRooms:
+	case rooms > 1 && allRooms && !st.Arbiter.Ready:
 		margin += ", or any one room"
 	}
 	return margin
@@ -79,6 +79,9 @@ func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
 // quorumMargin says in words how many more voters can fail.
 func quorumMargin(st membership.Status) string {
 	switch n := st.LossesBearable; {
+	case hasLost(&st):
+		return "quorum lost: " + describeWinner(&st.Arbiter) + ", and this node gives no address from a pool " +
+			"to new clients"
 	case st.ServedWithoutQuorum > 0:
 		return "no quorum: " + describeNoQuorum(&st)
 	case n < 0 && st.Unapplied == 0 && st.AppliedIndex == 0:
@@ -93,6 +96,10 @@ func quorumMargin(st membership.Status) string {
 		return "this node has no leader, although a majority is running"
 	case st.Leader == "":
 		return "no leader is known here yet: this node has just started, or the nodes are electing one"
+	case st.Arbiter.Ready:
+		return describeReady(&st.Arbiter)
+	case n == 0 && st.Arbiter.Used && len(redundancy.SiteOf(st.Members).Members) == 2:
+		return "can lose no more nodes: " + whyNotReady(&st.Arbiter, false)
 	case n == 0:
 		return "can lose no more nodes" + describeLearners(st)
 	case n == 1:

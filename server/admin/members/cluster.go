@@ -76,11 +76,12 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		Revision:       st.Revision,
 		HasQuorum:      st.LossesBearable >= 0 && st.Leader != "",
 		LossesBearable: int32(st.LossesBearable), FailureTolerance: int32(st.LossesBearable),
-		CanTakeOver: canTakeOver(&st), TakeOverDoubt: st.Doubt, OldNodes: s.oldNodes(),
+		CanTakeOver: alarms.CanTakeOver(&st), TakeOverDoubt: st.Doubt, OldNodes: s.oldNodes(),
 		ClusterClock: int64(st.Clock), ServedAlone: uint32(st.ServedWithoutQuorum),
 		LevelOutlook: levelSupportOf(st).outlook(st.Level),
 		LevelCommon:  levelSupportOf(st).common,
 		Nodes:        alarms.NodesOf(st),
+		Arbiter:      alarms.ArbiterOf(&st),
 	}
 	e := s.Evaluator.Exchanges()
 	resp.Exchanges, resp.Answers, resp.AnswerTime = e.Ended, e.Answered, durationpb.New(e.AnswerTime)

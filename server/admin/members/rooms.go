@@ -97,7 +97,7 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 // TakeOver continues the cluster with half of its voters.
 func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 ) (*adminv1.TakeOverResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, membershipTime)
+	ctx, cancel := context.WithTimeout(ctx, membership.TakeOverWaitMax+membershipTime)
 	defer cancel()
 	c, err := s.Members.TakeOver(ctx, redundancy.TakeOverRequest{
 		ValidateOnly: req.GetValidateOnly(), ClosePools: req.GetClosePools(), AfterRestart: req.GetAfterRestart(),
@@ -105,20 +105,22 @@ func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 	if err != nil {
 		return nil, err
 	}
-	resp := &adminv1.TakeOverResponse{Survivors: c.Survivors, Absent: c.Absent, Doubt: c.Doubt}
+	resp := &adminv1.TakeOverResponse{
+		Survivors:        c.Survivors,
+		Absent:           c.Absent,
+		Doubt:            c.Doubt,
+		AbsentMayHaveWon: c.AbsentMayHaveWon,
+		AbsentHasWon:     c.AbsentHasWon,
+	}
+	if c.Wait > 0 {
+		resp.Wait = durationpb.New(c.Wait)
+	}
 	if !req.GetValidateOnly() {
 		s.NoteChange(ctx, "the cluster without "+humanize.List(c.Absent, "and"), "take over")
 		_ = s.Barrier(ctx) // Without it, only the description of the recovery may be missing.
 		resp.Recovery, _, _ = s.Recovery()
 	}
 	return resp, nil
-}
-
-// canTakeOver reports whether the quorum is lost, and the running members could continue alone.
-func canTakeOver(st *membership.Status) bool {
-	_, refusal := redundancy.SiteOf(st.Members).TakeOver()
-	halted := func(m membership.Member) bool { return m.Node.ID == st.Self && m.Halted }
-	return st.LossesBearable < 0 && refusal == "" && !slices.ContainsFunc(st.Members, halted)
 }
 
 // warningsOfLoss says what clients notice when the member with a name stops. If it is to be removed, the
@@ -149,7 +151,12 @@ func (s *Service) warningsOfLoss(name string, removed bool) (warnings []string) 
 		warnings = append(warnings, "without "+n.GetName()+", "+alarms.GetNoAnswer(l.GetSubnets()))
 	}
 	rest := &alarms.Outlook{Site: redundancy.SiteOf(slices.Delete(slices.Clone(o.Members), i, i+1))}
-	if o.Tolerance() > 0 && rest.Tolerance() == 0 {
+	switch {
+	case o.Tolerance() == 0 && !st.Arbiter.Ready, rest.Tolerance() > 0:
+	case st.Arbiter.Used && len(rest.Members) == 2:
+		warnings = append(warnings, "without "+n.GetName()+", the cluster survives the loss of a node only if "+
+			"its arbiter works")
+	default:
 		warnings = append(warnings, "without "+n.GetName()+", the cluster can lose no more nodes")
 	}
 	for _, i := range rest.Impairments() {

@@ -235,8 +235,8 @@ function detailsOf(a, status) {
     el("p", {}, text),
     Number(a.device_count) > 0 && el("p", {}, el("a", { href: devicesOf({ state: "without_address", subnet: a.subnet }) }, "List the devices without an address")),
     a.mute && el("p", {}, el("b", {}, `Muted by ${a.mute.author} until ${when(a.mute.end_time)}: `), a.mute.reason),
-    a.remedy && el("p", {}, el("b", {}, "What to do: "), capitalised(a.remedy)),
-    a.kind === "quorum_lost" && withoutQuorum(status),
+    a.remedy && el("p", {}, el("b", {}, "What to do: "), a.kind === "quorum_lost" && status.arbiter?.remedy ? a.remedy : capitalised(a.remedy)),
+    a.kind === "quorum_lost" && !status.arbiter?.remedy && withoutQuorum(status),
   ];
 }
 

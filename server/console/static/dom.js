@@ -62,7 +62,7 @@ export function facts(pairs) {
 }
 
 /** quorumClass returns the CSS class for the quorum: bad without a quorum, warn if one more failure would lose it, otherwise good. */
-export const quorumClass = (status) => (!status.has_quorum ? "bad" : status.failure_tolerance > 0 &&
+export const quorumClass = (status) => (!status.has_quorum ? "bad" : (status.failure_tolerance > 0 || status.arbiter?.ready) &&
   !status.losses?.some((l) => l.node && l.subnets?.length > 0) ? "good" : "warn");
 
 /** problem creates an inline error message. */

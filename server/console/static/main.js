@@ -110,7 +110,7 @@ function listen() {
     resetTimer();
     const status = JSON.parse(data);
     margin.className = quorumClass(status);
-    const [brief] = status.quorum_margin.split(/[:;,]/);
+    const [brief] = status.quorum_margin.split(/[:;,]| \(/);
     if (margin.textContent !== brief) margin.textContent = brief;
     showNotice(...noticeOf(status));
     dispatchEvent(new CustomEvent("cluster", { detail: status }));

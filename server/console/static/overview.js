@@ -20,11 +20,12 @@ export async function overview(place, _, __, left) {
   const [dev, alarms, graphs] = [el("div", {}), el("div", {}), el("section", {})];
   const verdict = el("p.survival", { role: "status" });
   const picture = el("div.picture", {});
+  const arbiter = el("div.arbiter", {});
   const nodes = nodeTable();
   const subnets = Object.assign(briefTable(most), { hidden: true });
   const tiles = el("div.tiles", {});
   place.append(dev, verdict, tiles, el("div.glance", {}, el("section", {}, el("h2", {}, "Subnets, fullest first"), subnets),
-    el("section", {}, el("div.heading", {}, el("h2", {}, "Alarms"), el("a", { href: "#/history" }, "Past alarms")), alarms, el("h2", {}, "Nodes and relay agents"), picture)),
+    el("section", {}, el("div.heading", {}, el("h2", {}, "Alarms"), el("a", { href: "#/history" }, "Past alarms")), alarms, el("h2", {}, "Nodes and relay agents"), picture, arbiter)),
   graphs, el("h2", {}, "Nodes"), nodes);
 
   let status = await get("/v1/cluster");
@@ -46,7 +47,7 @@ export async function overview(place, _, __, left) {
     const next = el("p", { class: "survival is-" + tone, role: "status" }, el("strong", {}, headline), " ", rest);
     verdict.className = next.className;
     if (!verdict.isEqualNode(next)) fill(verdict, [...next.childNodes]);
-    for (const e of [picture, nodes]) e.classList.toggle("stale", tone === "unknown");
+    for (const e of [picture, arbiter, nodes]) e.classList.toggle("stale", tone === "unknown");
   };
   const draw = () => { // An unchanged picture keeps its elements, so that an update does not interrupt a click.
     const next = topology(status, relays, names, picture.clientWidth - 2 * parseFloat(getComputedStyle(picture).paddingLeft));
@@ -56,6 +57,8 @@ export async function overview(place, _, __, left) {
     status = now;
     say(...verdictOf(status, totals, critical, misplaced), critical > 0 && el("b.bad", {}, ` ${many(critical, "critical alarm")}.`));
     draw();
+    const said = el("div", {}, linesOfArbiter(status));
+    if (said.textContent !== arbiter.textContent) fill(arbiter, [...said.childNodes]);
     nodes.show(status);
     const at = new Date();
     clearTimeout(timer);
@@ -90,13 +93,25 @@ export async function overview(place, _, __, left) {
 
 const fullness = ({ usage: { used, size } }) => (Number(size) ? used / size : -1);
 
+/** linesOfArbiter says whether two nodes survive the loss of either, and who last took over automatically. */
+function linesOfArbiter({ arbiter: a }) {
+  if (!a) return [];
+  const [day, time] = when(a.take_over_time).split(" ");
+  const date = when(new Date()).startsWith(day) ? "" : `on ${day} `;
+  return [
+    a.text && el("p", { class: a.ready ? "good" : "warn" }, a.winner ? `${a.text}.` : `The cluster ${a.ready ? "" : "is "}${a.text}.`),
+    a.take_over_node && el("p", {}, `${a.take_over_node} took over automatically ${date}at ${time}.`),
+  ];
+}
+
 /** verdictOf returns the tone, the headline and the facts after it. The headline is about the devices, unless the cluster cannot serve them. */
 function verdictOf(status, totals, critical, misplaced) {
   const { has_quorum: quorum, quorum_margin: margin, nodes, revision, node_name: self } = status;
   const running = `${nodes.filter((n) => n.alive).length} of ${many(nodes.length, "node")} running.`;
   if (!quorum) return ["bad", `As ${self} sees it: ${margin}.`, running];
   if (!Number(revision)) return ["bad", "The cluster has no configuration, and serves no client.", "Create the first under Settings."];
-  const cluster = el("span", { class: quorumClass(status) === "good" ? null : "warn" }, `The cluster ${margin}. ${running}`);
+  const steady = margin.replace(/ \(arbiter checked [^)]*\)/, ""); // A screen reader repeats the verdict after each change.
+  const cluster = el("span", { class: quorumClass(status) === "good" ? null : "warn" }, `The cluster ${steady}. ${running}`);
   const [waiting, served] = [Number(totals?.without_address), Number(totals?.with_address)];
   if (waiting) return [critical ? "bad" : "warn", el("a", { href: devicesOf({ state: "without_address" }) }, `${many(waiting, "device")} ${waiting === 1 ? "gets" : "get"} no address.`), cluster];
   if (!totals) return ["plain", "Counting the devices…", cluster];

@@ -96,6 +96,7 @@ type Check struct {
 func Checks() []Check {
 	return []Check{
 		{"cluster", checkCluster},
+		{"take-over", checkTakeOver},
 		{"versions", checkVersions},
 		{"interfaces", checkInterfaces},
 		{"other servers", checkForeign},
@@ -115,8 +116,8 @@ func Checks() []Check {
 }
 
 // Examine runs all checks. A check that finds no problem reports that it passed or was skipped. The
-// checks of access, scripts, lease times, power cuts and restores stay silent, and so does the check of boot
-// files if there are none.
+// checks of access, scripts, lease times, power cuts and restores stay silent, and so do the checks of boot
+// files and take-overs if there are none.
 func Examine(f *Facts) (all []Finding) {
 	alarmed := map[string]bool{}
 	for _, a := range f.Status.GetProblems().GetAlarms() {

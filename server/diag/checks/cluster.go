@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	adminv1 "port67/proto/admin/v1"
 )
@@ -17,6 +18,26 @@ func checkCluster(f *Facts, r *Report) {
 		return
 	}
 	r.Fine("%s", Summary(s))
+}
+
+// checkTakeOver reports the last automatic take-over, if there was one.
+func checkTakeOver(f *Facts, r *Report) {
+	if words := DescribeTakeOver(f.Status, time.Now()); words != "" {
+		r.Fine("%s", words)
+	}
+}
+
+// DescribeTakeOver returns who last took over automatically, or "". The time is in the zone of now.
+func DescribeTakeOver(s *adminv1.GetStatusResponse, now time.Time) string {
+	a := s.GetArbiter()
+	if a.GetTakeOverNode() == "" {
+		return ""
+	}
+	at, layout := a.GetTakeOverTime().AsTime().In(now.Location()), "at 15:04"
+	if at.Format(time.DateOnly) != now.Format(time.DateOnly) {
+		layout = "on 2006-01-02 at 15:04"
+	}
+	return a.GetTakeOverNode() + " took over automatically " + at.Format(layout)
 }
 
 // notApplied is the result of checks that need the state of the cluster, if the node does not have it.
@@ -86,7 +107,8 @@ func NodeRemedy(n *adminv1.Node, hasQuorum bool) string {
 
 // PairAdvice explains the choice that a cluster of two nodes has.
 const PairAdvice = "after a failure, run dhcpctl cluster take-over on the other node. " +
-	"To survive a failure without that command, add a witness at a third location (docs/datacentre.md)"
+	"To survive a failure without that command, add a witness at a third location (docs/datacentre.md), " +
+	"or set arbiter in both node files (docs/operations/two-machines.md)"
 
 // IsPair reports whether the cluster consists of two running voters that serve clients.
 func IsPair(nodes []*adminv1.Node) bool {
@@ -148,6 +170,8 @@ func WayBack(s *adminv1.GetStatusResponse) string {
 	const takeOver = "start the other nodes or, to continue without them, run dhcpctl cluster take-over on " +
 		"this side only. "
 	switch doubt := s.GetTakeOverDoubt(); {
+	case s.GetArbiter().GetRemedy() != "":
+		return s.GetArbiter().GetRemedy() + ". See docs/operations/two-machines.md."
 	case s.GetCanTakeOver() && doubt != "":
 		return takeOver + "Leases may be missing here, so new clients will have to wait: " + doubt +
 			". See docs/operations/two-machines.md."

@@ -88,6 +88,9 @@ type TakeOverResult struct {
 	Doubt             string // why a recovery begins; empty: none does
 	// Wait is the time for which the take-over must still wait, because the absent node may take over by itself.
 	Wait time.Duration
+	// AbsentMayHaveWon is true if the arbiter does not rule out an automatic take-over by the absent node.
+	// AbsentHasWon is also true if the arbiter confirms it.
+	AbsentMayHaveWon, AbsentHasWon bool
 }
 
 // Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is
