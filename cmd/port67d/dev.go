@@ -19,14 +19,15 @@ import (
 
 func devCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "dev [--nodes 1|3] [--interface IF]", Short: "Try out port67d with a temporary cluster",
+		Use: "dev [--nodes 1|2|3] [--interface IF]", Short: "Try out port67d with a temporary cluster",
 		Long: `Run a temporary cluster with a sample configuration, and print a link that opens the web
 console on this machine. All data is removed when the command ends.
 
 Without --interface, three nodes serve a simulated site with relay agents and devices.
 This mode does not need root, and no DHCP message reaches a real network. In the console
 you can stop and start nodes, cut the lines between them, switch on 2,000 devices at
-once, and plant faults that leave some devices without an address.
+once, and plant faults that leave some devices without an address. With --nodes 2, the
+nodes have an arbiter, so one of them takes over automatically after a stop or a cut.
 
 With --interface, one node serves the real clients on that link, and needs root. It
 first probes the link for 8 seconds. If another DHCP server answers, or if the link
@@ -34,15 +35,16 @@ cannot be probed, the node serves no clients and the exit code is 1. The probe d
 find a server that starts later, or one that ignores this machine.`,
 		Example: `  port67d dev
   port67d dev --nodes 1
+  port67d dev --nodes 2
   port67d dev --interface eth1`,
 		Args: noArguments,
 	}
 	name := cmd.Flags().String("interface", "", "real interface to serve (default: a simulated site)")
-	nodes := cmd.Flags().Int("nodes", 3, "number of nodes of the simulated site: 1 or 3")
+	nodes := cmd.Flags().Int("nodes", 3, "number of nodes of the simulated site: 1, 2 or 3")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
-		case *nodes != 1 && *nodes != 3:
-			return usage(fmt.Errorf("--nodes %d: use 1 or 3", *nodes))
+		case *nodes < 1 || *nodes > 3:
+			return usage(fmt.Errorf("--nodes %d: use 1, 2 or 3", *nodes))
 		case *name == "":
 			return serveSite(cmd, *nodes)
 		case *nodes != 1 && cmd.Flags().Changed("nodes"):

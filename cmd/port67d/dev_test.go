@@ -208,6 +208,26 @@ func TestDev_Failover(t *testing.T) {
 	d.interrupt()
 }
 
+// One of two nodes takes over by itself after a stop and after a cut, and the pair becomes ready again.
+func TestDev_TwoNodes(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	d := startDev(ctx, t, "--nodes", "2")
+	ready := func(_ devState, s *adminv1.GetStatusResponse) bool { return s.GetArbiter().GetReady() }
+	first := d.await("a working arbiter", ready).GetLeaderName()
+	for _, fault := range [][2]string{{"nodes/" + first + "/stop", "nodes/" + first + "/start"}, {"lines/n1/n2/cut", "lines/n1/n2/mend"}} {
+		began := time.Now().Truncate(time.Second)
+		d.control("POST", fault[0])
+		d.await("an automatic take-over", func(_ devState, s *adminv1.GetStatusResponse) bool {
+			return s.GetArbiter().GetTakeOverNode() == s.GetLeaderName() && s.GetArbiter().GetTakeOverTime().AsTime().After(began)
+		})
+		d.awaitLeases()
+		d.control("POST", fault[1])
+		d.await("a new ticket", ready)
+	}
+	d.interrupt()
+}
+
 // awaitBound waits until the clients with these host names are bound, and returns their leases by host name.
 func awaitBound(ctx context.Context, t *testing.T, socket string, names ...string) map[string]*adminv1.Lease {
 	t.Helper()

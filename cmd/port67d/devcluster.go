@@ -112,11 +112,19 @@ func serveSite(cmd *cobra.Command, nodes int) (err error) {
 	return err
 }
 
-// create defines the nodes, each in a room of its own, and the lines between them.
+// create defines the nodes, each in a room of its own, and the lines between them. Two nodes get an arbiter.
 func (c *devCluster) create(ctx context.Context, nodes int) error {
+	var arbiter string
+	if nodes == 2 {
+		arbiter = filepath.Join(c.dir, "arbiter")
+		if err := os.Mkdir(arbiter, 0o700); err != nil {
+			return err
+		}
+	}
 	for i := range nodes {
 		name := fmt.Sprintf("n%d", i+1)
 		d := &devNode{site: c.site, index: i, log: slog.With("on", name), lines: map[string]lineEnd{}}
+		d.settings.ArbiterFolder = arbiter
 		if nodes > 1 {
 			d.settings.Room = fmt.Sprintf("dc-%c", 'a'+i)
 		}
@@ -154,10 +162,7 @@ func (c *devCluster) run(ctx context.Context, out io.Writer) error {
 	defer console.Close()
 	go func() { _ = console.Serve(l) }() // It only ends with Close.
 	c.choose()
-	who := "Three nodes serve"
-	if len(c.nodes) == 1 {
-		who = "One node serves"
-	}
+	who := [...]string{"One node serves", "Two nodes with an arbiter serve", "Three nodes serve"}[len(c.nodes)-1]
 	// A reader of standard output that hangs must not delay the stop.
 	go fmt.Fprintf(out, `%s a simulated site; no DHCP message reaches a real network.
 In another terminal:
@@ -227,7 +232,8 @@ func createDevAccount(ctx context.Context, access adminv1.AccessServiceClient) (
 	return made.GetToken(), err
 }
 
-// await waits until all these nodes serve clients, and see each other as voters.
+// await waits until all these nodes serve clients, and see each other as voters. Two nodes must also
+// have checked their arbiter.
 func (c *devCluster) await(ctx context.Context, nodes []*devNode) (why error) {
 	for wallclock.Sleep(ctx, devPoll) {
 		why = nil
@@ -238,8 +244,8 @@ func (c *devCluster) await(ctx context.Context, nodes []*devNode) (why error) {
 				return fmt.Errorf("%s has stopped: %v", d.settings.Name, d.failure.Load())
 			}
 			why = errors.Join(why, n.Unready())
-			if n.Cluster().Status().LossesBearable < len(nodes)/2 {
-				why = errors.Join(why, fmt.Errorf("%s does not see all voters", d.settings.Name))
+			if st := n.Cluster().Status(); st.LossesBearable < len(nodes)/2 && !st.Arbiter.Ready {
+				why = errors.Join(why, fmt.Errorf("%s does not see all voters, or no arbiter", d.settings.Name))
 			}
 		}
 		if why == nil {

@@ -48,6 +48,7 @@ const duration = (seconds) => (seconds < 1 ? `${Math.ceil(seconds * 1000)} ms` :
 function storyOf({ failover, devices, nodes }) {
   if (!failover) return [devices.faults && "Ten more devices get no address: one pool is full, one is closed, and one relay agent has no subnet. Each alarm leads to its remedy."];
   const { stopped, successor, seconds } = failover;
+  if (!successor && nodes.length === 2) return [`${stopped} has stopped. The other node waits a few seconds, and then asks the arbiter…`];
   if (!successor) return [nodes.filter((n) => n.running).length < 2 ? `${stopped} has stopped, and one node alone cannot elect a leader.` : `${stopped} has stopped. The other nodes are electing a leader…`];
   return [el("strong", {}, `${successor} took over ${duration(seconds)} after ${stopped} stopped.`),
     devices.lost ? ` ${count(devices.lost)} leases have run out.` : " No device has lost its address.",
@@ -126,7 +127,7 @@ export async function devPanel(place, left) {
   draw();
   place.replaceChildren(el("section.dev", { "aria-label": "Simulation" },
     el("div", {},
-      el("p", {}, el("strong", {}, "This is a simulation: "), state.nodes.length > 1 ? "three real nodes serve" : "one real node serves",
+      el("p", {}, el("strong", {}, "This is a simulation: "), ["one real node serves", "two real nodes with an arbiter serve", "three real nodes serve"][state.nodes.length - 1],
         " simulated devices."),
       el("div.controls", {}, buttons.map((group, g) => el("div", { role: "group", "aria-label": ["Experiments", "Nodes", "Lines"][g] }, group))),
       trouble),
