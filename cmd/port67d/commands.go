@@ -278,6 +278,10 @@ nodes still form a quorum. A second signal stops the node at once.`,
 		if s.Warning != "" {
 			log.Warn("the node file is not valid UTF-8", "error", s.Warning, "remedy", "save the file as UTF-8")
 		}
+		if lacksShell(&s, os.DirFS("/")) {
+			log.Warn("the container image has no shell and no libraries to run arbiter.command",
+				"remedy", "use arbiter.folder with a share that is mounted into the container")
+		}
 		if *wait {
 			if there, err := await(cmd.Context(), s.Data, log); !there || err != nil {
 				return err
@@ -323,7 +327,7 @@ does not hold.`,
 				fmt.Fprintf(out, "warning: %s\n", w)
 			}
 			if err == nil {
-				err = checkStart(out, s)
+				err = checkStart(cmd.Context(), out, s)
 			}
 			if wrong = append(wrong, err); err == nil {
 				fmt.Fprintf(out, "%s: good\n", node.Value)
@@ -352,7 +356,7 @@ does not hold.`,
 }
 
 // checkStart returns the reasons why the node s would not start on this host, and prints warnings.
-func checkStart(out io.Writer, s node.Settings) error {
+func checkStart(ctx context.Context, out io.Writer, s node.Settings) error {
 	unusable := node.CheckSiteCertificate(&s)
 	warnings, taken := checkPorts(&s)
 	for _, w := range warnings {
@@ -361,6 +365,9 @@ func checkStart(out io.Writer, s node.Settings) error {
 	warnings, denied := checkPaths(&s)
 	for _, w := range warnings {
 		fmt.Fprintf(out, "warning: %s\n", w)
+	}
+	if err := checkArbiter(ctx, &s); err != nil {
+		fmt.Fprintf(out, "warning: arbiter: %v%s\n", err, withoutPart)
 	}
 	return errors.Join(checkHost(s), unusable, checkSecret(&s), taken, denied)
 }

@@ -14,6 +14,7 @@
 //	nodefile.go settings.go yaml.go nearest.go  a node's local settings, from file, flags and environment
 //	ports.go                                    the check whether other programs have the ports
 //	paths.go unit.go                            the check whether the node, under its systemd unit, can use its paths
+//	arbiter.go                                  the check whether it can use its arbiter
 //	dev.go sample.go                            port67d dev, and its configuration for a real link
 //	devconsole.go                               the link to the console that port67d dev prints for a real link
 //	devcluster.go devnode.go                    the cluster of port67d dev; package demo simulates its network

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"port67/cluster"
+	"port67/cluster/arbiter"
 	"port67/cmd/port67d/demo"
 	adminv1 "port67/proto/admin/v1"
 	"port67/test/testenv"
@@ -52,6 +53,20 @@ func observeWitness(t *testing.T, k *keyNodes) {
 	wantEqual(t, "the serving node is a witness", k.serving.member(t).GetWitness(), false)
 	wantEqual(t, "the witness is a witness", k.witness.member(t).GetWitness(), true)
 	wantEqual(t, "the interfaces of the witness", len(k.witness.examine(t).GetInterfaces()), 0)
+}
+
+func observeArbiterFolder(t *testing.T, k *keyNodes) {
+	wantEqual[any](t, "the arbiter", k.serving.cluster.Arbiter, arbiter.Folder(k.serving.path("")))
+}
+
+func observeArbiterCommand(t *testing.T, k *keyNodes) {
+	want := k.serving.node.Cluster().ClusterID() + "\n"
+	eventually(t, func() error {
+		if got, _ := os.ReadFile(k.witness.path("arbiter.called")); string(got) != want {
+			return fmt.Errorf("the command got the cluster %q, want %q", got, want)
+		}
+		return nil
+	})
 }
 
 func observeReadyFile(t *testing.T, k *keyNodes) {

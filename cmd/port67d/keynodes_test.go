@@ -116,6 +116,7 @@ func (k *keyNodes) startWitness(t *testing.T) {
 	n := k.newNode(t, witness)
 	k.witness = n
 	k.provider.writeFiles(t, n)
+	must(t, os.WriteFile(n.path("arbiter"), []byte("#!/bin/sh\necho \"$1\" >\"$0.called\"\n"), 0o700))
 	createAccounts(t, k.serving)
 	token, err := k.serving.clusterAPI(t).CreateToken(t.Context(), &adminv1.CreateTokenRequest{})
 	must(t, err)

@@ -51,6 +51,8 @@ func keyRows() []keyRow {
 		{"witness", values{serving: "off", witness: "on"}, observeWitness},
 		{"ready-file", values{serving: "$DIR/ready"}, observeReadyFile},
 		{"allow-slow-disk", values{everyNode: "on", slowRefused: "off"}, observeAllowSlowDisk},
+		{"arbiter.folder", values{serving: "$DIR"}, observeArbiterFolder},
+		{"arbiter.command", values{witness: "$DIR/arbiter"}, observeArbiterCommand},
 
 		{"peer.listen", values{everyNode: "127.0.0.1:$PEER"}, observePeerListen},
 		{"peer.advertise", values{serving: "localhost:$PEER"}, observePeerAdvertise},

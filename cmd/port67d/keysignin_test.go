@@ -180,7 +180,7 @@ func TestCheckStart_SecretInUTF16WithoutMark(t *testing.T) {
 		var s node.Settings
 		s.SignIn.SecretFile = filepath.Join(t.TempDir(), "secret")
 		must(t, os.WriteFile(s.SignIn.SecretFile, []byte(content), 0o600))
-		got := fmt.Sprint(checkStart(io.Discard, s))
+		got := fmt.Sprint(checkStart(t.Context(), io.Discard, s))
 		if strings.Contains(got, "byte-order mark") != refused {
 			t.Errorf("%q: got %s, want a refusal of the encoding: %t", content, got, refused)
 		}

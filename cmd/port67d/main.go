@@ -89,7 +89,7 @@ To try out Port67 on one machine, use port67d dev.`,
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
 	root.AddCommand(initCommand(), joinCommand(), runCommand(), devCommand(), checkCommand(), versionCommand(),
-		manCommand(), levelCommand())
+		manCommand(), levelCommand(), tryArbiterCommand())
 	return root
 }
 

@@ -166,6 +166,10 @@ func (r *nodeFileReader) mapping(path string, n ast.Node) {
 func (r *nodeFileReader) value(key string, pair *ast.MappingValueNode) {
 	k, known := r.known[key]
 	if !known {
+		if m, ok := pair.Value.(*ast.MappingNode); ok && len(m.Values) == 0 && key == "arbiter" {
+			r.wrong(pair.Key, key, "no value; set folder or command, or remove the key")
+			return
+		}
 		if r.isGroup(key) {
 			r.mapping(key, pair.Value)
 			return

@@ -23,6 +23,9 @@ func TestSettingKeys_AreTriedUnderTheUnit(t *testing.T) {
 		t.Fatal(err, problems)
 	}
 	for _, k := range settingKeys() {
+		if strings.HasPrefix(k.path, "arbiter.") { // These keys exclude each other: see arbiter_unit_test.go there.
+			continue
+		}
 		if _, ok := tried[k.path]; !ok {
 			t.Errorf("%s lacks %s: add the key, and test its effect in TestUnit_EveryKey", file, k.path)
 		}

@@ -1,4 +1,4 @@
-# Every key of the node file. TestUnit_EveryKey runs a node with this file under the packaged unit.
+# Every key of the node file but arbiter. TestUnit_EveryKey runs a node with this file under the packaged unit.
 name: n1
 data: /var/lib/port67
 interfaces: [eth0]
