@@ -33,14 +33,14 @@ func checkArbiter(ctx context.Context, s *node.Settings) error {
 	case installedUnit(s) != nil:
 		return tryArbiterInUnit(ctx, s, cluster)
 	case owns(s.Data):
-		return tryArbiter(ctx, s, cluster)
+		return tryArbiter(ctx, s.Arbiter(), cluster)
 	}
 	return nil
 }
 
 // tryArbiter reads the value of a cluster and writes it again, as a running node does every minute.
-func tryArbiter(ctx context.Context, s *node.Settings, cluster string) error {
-	client := arbiter.NewClient(s.Arbiter(), cluster)
+func tryArbiter(ctx context.Context, a arbiter.Arbiter, cluster string) error {
+	client := arbiter.NewClient(a, cluster)
 	stored, _, err := client.Check(ctx)
 	if err == nil && stored == "" {
 		_, err = client.Swap(ctx, "", "")
@@ -55,13 +55,16 @@ func tryArbiter(ctx context.Context, s *node.Settings, cluster string) error {
 // tryArbiterCommand returns the command that tryArbiterInUnit starts.
 func tryArbiterCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "try-arbiter CLUSTER FOLDER COMMAND", Short: "Try an arbiter", Hidden: true, Args: cobra.ExactArgs(3),
+		Use: "try-arbiter CLUSTER folder|command PATH", Short: "Try an arbiter", Hidden: true,
+		Args: cobra.ExactArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s := &node.Settings{ArbiterFolder: args[1], ArbiterCommand: args[2]}
-			if s.Arbiter() == nil {
-				return usage(errors.New("FOLDER and COMMAND are both empty"))
+			switch args[1] {
+			case "folder":
+				return tryArbiter(cmd.Context(), arbiter.Folder(args[2]), args[0])
+			case "command":
+				return tryArbiter(cmd.Context(), arbiter.Command(args[2]), args[0])
 			}
-			return tryArbiter(cmd.Context(), s, args[0])
+			return usage(fmt.Errorf("%q: must be folder or command", args[1]))
 		},
 	}
 }
@@ -90,7 +93,12 @@ func tryArbiterInUnit(ctx context.Context, s *node.Settings, cluster string) err
 	defer output.Close()
 	args := append(sandboxOf(string(unit)), "--quiet", "--collect", "--service-type=oneshot",
 		"--property=StandardError=file:"+output.Name(), "--property=TimeoutStartSec="+sandboxWait.String())
-	for _, word := range []string{program, "try-arbiter", cluster, s.ArbiterFolder, s.ArbiterCommand} {
+	kind := "folder"
+	if s.ArbiterCommand != "" {
+		kind = "command"
+	}
+	path := cmp.Or(s.ArbiterFolder, s.ArbiterCommand)
+	for _, word := range []string{program, "try-arbiter", cluster, kind, path} {
 		args = append(args, strings.ReplaceAll(word, "$", "$$"))
 	}
 	said, err := exec.CommandContext(ctx, "systemd-run", args...).CombinedOutput()

@@ -25,6 +25,7 @@ contents:
   - {src: ops/deploy/port67-sync.service, dst: /usr/lib/systemd/system/port67-sync.service}
   - {src: ops/deploy/port67-sync.timer, dst: /usr/lib/systemd/system/port67-sync.timer}
   - {src: ops/deploy/port67.sysusers, dst: /usr/lib/sysusers.d/port67.conf}
+  - {src: ops/deploy/arbiter-dns, dst: /usr/share/port67/arbiter-dns, file_info: {mode: 0755}}
   - {src: ops/deploy/port67.needrestart, dst: /etc/needrestart/conf.d/port67.conf, type: config|noreplace, packager: deb}
   - {src: build/stage/doc, dst: /usr/share/doc/port67, type: tree}
   - {src: build/stage/port67d.cdx.json, dst: /usr/share/doc/port67/port67d.cdx.json}

@@ -95,7 +95,8 @@ func TestAnsible(t *testing.T) {
 		python = furnish(t, n)
 		inventory += fmt.Sprintf("    %s.example.org: {ansible_python_interpreter: %s}\n", n.Name, python)
 	}
-	inventory += "  vars: {ansible_connection: local, ansible_become: false, port67_steady: 1s}\n"
+	inventory += "  vars: {ansible_connection: local, ansible_become: false, port67_steady: 1s,\n" +
+		"    port67_arbiter: {folder: /mnt/port67/share/arbiter}}\n"
 	file := filepath.Join(l.Dir(), "here.yaml")
 	if err := os.WriteFile(file, []byte(inventory), 0o644); err != nil {
 		t.Fatal(err)
@@ -121,6 +122,10 @@ func TestAnsible(t *testing.T) {
 		return out
 	}
 	play(olderRelease, "")
+	if out, err := run(ctx, python, "-c", "print(open('/etc/port67/node.yaml').read())"); err != nil ||
+		!strings.Contains(out, "arbiter:\n    folder: /mnt/port67/share/arbiter\n") {
+		t.Errorf("got the node file %q, %v, want the arbiter in it", out, err)
+	}
 	if out := play(olderRelease, "--limit n2.example.org"); !strings.Contains(out, "changed=0 ") {
 		t.Errorf("the second time it changes something:\n%s", out)
 	}

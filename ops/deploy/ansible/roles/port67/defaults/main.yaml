@@ -7,6 +7,8 @@ port67_address: "{{ ansible_facts.default_ipv4.address }}"
 port67_interfaces: []
 # The initial configuration of a new cluster. An existing cluster ignores it: use dhcpctl config apply.
 port67_config: dhcp.yaml
+# The arbiter of two nodes, such as {folder: /mnt/port67/share/arbiter}. The role does not mount the share.
+port67_arbiter: {}
 # Additional keys of the node file, such as {metrics: {listen: "127.0.0.1:6703"}}.
 port67_node: {}
 # How long all nodes must have been healthy before the next node is restarted.
