@@ -274,6 +274,9 @@ packages-verify:
 		curl tshark nftables iproute2 kea-admin age bootpc dnsmasq-base nsd unbound qemu-system-x86 ipxe-qemu nmap systemd chromium \
 		kea-dhcp4-server kea-dhcp6-server kea-ctrl-agent isc-dhcp-server prometheus ansible-core python3-apt python3-jinja2 python3-netaddr bind9 krb5-kdc \
 		krb5-admin-server samba-ad-dc samba-ad-provision bind9-dnsutils knot rsyslog rsyslog-gnutls tinyproxy ansible-lint procps \
-		podman runc monitoring-plugins-basic jq klibc-utils dbus-daemon libndp0 libcurl3-gnutls libglib2.0-0
-	@.ci/unpack network-manager
+		podman runc monitoring-plugins-basic jq klibc-utils dbus-daemon libndp0 libcurl3-gnutls libglib2.0-0 \
+		busybox libwrap0 samba
+	@for name in network-manager nfs-kernel-server nfs-common rpcbind cifs-utils; do .ci/unpack $$name || exit; done
+	@ls -d /opt/port67-lab/linux-image-*-cloud-amd64 >/dev/null 2>&1 || { apt-get -qq update && \
+		.ci/unpack $$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/ *Depends: //p'); }
 	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm
