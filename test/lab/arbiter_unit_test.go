@@ -85,18 +85,21 @@ func TestArbiter_DNS(t *testing.T) {
 		first.types("cp -a good/. /etc/port67 && rm -r good")
 	}
 
-	t.Log("A pair loses its leader.")
+	t.Log("A pair follows the page, and then loses its leader.")
+	for _, o := range nodes {
+		o.types("sed -i /^arbiter/d " + unitNodeFile + "; rm /etc/port67/arbiter-dns.*")
+	}
 	first.writes("dhcp.yaml", rigConfig)
 	first.types("port67d init --config dhcp.yaml && systemctl enable --now port67")
 	first.hasLeader()
 	nodes[1].joins(first.types("dhcpctl cluster token"))
-	read := "/usr/share/port67/arbiter-dns $(cat /var/lib/port67/cluster-id) none none"
-	ticket := first.sees(read, `^(\w{20})\s*$`)
-	first.sees(unitCheck, `^\S+: good\nexit 0`)
-	first.types(addReservation) // The other node has the ticket when it has this later entry.
-	nodes[1].sees("dhcpctl reservation list", `10\.67\.0\.77`)
+	first.types("dhcpctl cluster upgrade wait")
+	for _, o := range nodes {
+		o.types(o.blockOf("two-machines.md", "arbiter: {command"))
+	}
+	nodes[1].sees("dhcpctl status", survives)
 	first.types("ip link set eth0 down")
-	nodes[1].sees(read, ticket+`-`)
+	nodes[1].sees("dhcpctl status", `n2 took over automatically at`)
 	nodes[1].servesNewClient()
 }
 
@@ -196,22 +199,28 @@ func (g *guest) playNodeOnShare(server fileServer, module, line string) {
 	g.types("systemctl stop port67 mnt-port67-share.automount; rm -r /var/lib/port67")
 }
 
-// playPairOnShare cuts the line between two nodes whose arbiter is on NFS.
+// playPairOnShare follows the set-up of two-machines.md with NFS, and then cuts the line between the nodes.
 func playPairOnShare(first, second *guest) {
 	const values = "sleep 2; ls /mnt/port67/share/arbiter | grep $(cat /var/lib/port67/cluster-id).value"
-	second.types("modprobe nfsv4")
-	first.automounts(nfsLine)
-	second.automounts(nfsLine)
+	nodes := []*guest{first, second}
+	for _, g := range nodes {
+		g.types("modprobe nfsv4; sed -i /^arbiter/d /etc/port67/node.yaml; rm /etc/fstab")
+	}
 	first.types("port67d init; systemctl start port67")
 	second.types(first.sees("dhcpctl cluster token", `port67d join .*`) + "; systemctl start port67")
-	second.sees(values, `value\.\w+`)
-	first.sees("dhcpctl cluster token", `port67d join`) // Both nodes have the ticket before this entry.
+	first.sees("dhcpctl cluster upgrade wait", `next node`)
+	for _, block := range []string{"/etc/fstab", "arbiter: {folder"} {
+		for _, g := range nodes {
+			g.types("set -e\n" + operator{rig: &rig{t: g.t}, systemd: "guest"}.blockOf("two-machines.md", block))
+		}
+	}
+	second.sees("dhcpctl status", survives)
 	second.types("ip route add blackhole " + first.addr)
 	bid := first.sees(values, `value\.\w+-\S+`)
 	winner, loser := first, second
 	if !strings.HasSuffix(bid, strings.TrimSpace(first.types("cat /var/lib/port67/node-id"))) {
 		winner, loser = second, first
 	}
-	winner.sees("dhcpctl cluster token", `port67d join`)
-	loser.sees("sleep 2; cat /var/log/port67.log", `the other node has won`)
+	winner.sees("dhcpctl status", `took over automatically at`)
+	loser.sees("dhcpctl status", `has won the automatic take-over`)
 }
