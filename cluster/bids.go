@@ -140,8 +140,8 @@ func (t *tickets) inLog() (log arbitration.Log) {
 	return log
 }
 
-// logScan remembers the tickets in the entries after from, up to last. A take-over asks for them at every Raft
-// call, and a node that has just started has applied none of its log.
+// logScan remembers the tickets in the entries after from, up to last. A take-over asks for them at every
+// Raft call, and a node that has just started has applied none of its log.
 type logScan struct {
 	from, last, lastTerm uint64
 	entries              []ticketEntry

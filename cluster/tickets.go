@@ -170,7 +170,7 @@ func (t *tickets) issue(ctx context.Context, current, stored string) bool {
 	return isPair && after == ticket && t.commit(ctx, storage.SetTicket{Ticket: ticket}) == nil
 }
 
-// withdraw commits that there is no ticket. If this node has taken over automatically, the entry records that.
+// withdraw commits that there is no ticket. After an automatic take-over, the entry records that too.
 func (t *tickets) withdraw(ctx context.Context, tookOver bool) error {
 	n := t.n
 	if !tookOver {

@@ -424,8 +424,8 @@ func (t *Taker) Run(ctx context.Context) error {
 	}
 }
 
-// Saved reports whether the record covers the latest change of the members and of the ticket, so that this node
-// could take over at once after a restart.
+// Saved reports whether the record covers the latest change of the members and of the ticket, so that this
+// node could take over at once after a restart.
 func (t *Taker) Saved() bool { return t.saved.Load() == t.covered() }
 
 func (t *Taker) covered() string { return t.o.Configuration() + t.o.Ticket() }

@@ -47,6 +47,8 @@ var pureMore = []allowance{
 	{"storage/config/placeholder", "regexp", "a match depends on its input alone, and Apply matches nothing"},
 	{"storage/membership", "time", "times that a node has measured, to be shown; no clock"},
 	{"cluster/policy/leadership", "time", "times that a node has measured; no clock"},
+	{"cluster/policy/arbitration", "time", "times that a node has measured; no clock"},
+	{"storage/membership/redundancy", "time", "the length of a wait; no clock"},
 	{"server/dhcp", "time", "the age of a message; no clock"},
 	{"server/dhcp/turn", "time", "the lengths of waits; no clock"},
 	{"internal/humanize", "time", "a Duration, to be shown; no clock"},

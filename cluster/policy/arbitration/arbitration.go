@@ -91,8 +91,8 @@ type Judge struct {
 	report           Report
 	checkedAt, dueAt time.Duration
 	mayIssue         bool // the last check has not led to an Issue yet
-	// replaceAt is the earliest time for replacing the ticket, so that an arbiter that forgets each ticket cannot
-	// flood the log.
+	// replaceAt is the earliest time for replacing the ticket, so that an arbiter that forgets each ticket
+	// cannot flood the log.
 	replaceAt time.Duration
 
 	decided string // a ticket that the arbiter no longer holds
@@ -190,7 +190,7 @@ func (j *Judge) Checked(now time.Duration, r Report) {
 	if r.canWin(r.Ticket) {
 		j.dueAt = now + checkEvery
 	}
-	if j.quorate && r.canWin(j.lost) { // The other value came from a wrong arbiter, so the leader keeps the ticket.
+	if j.quorate && r.canWin(j.lost) { // The other value came from a wrong arbiter.
 		j.lost = ""
 	}
 }

@@ -69,8 +69,8 @@ type Attempt struct {
 // call this node, and then serves with a quorum.
 const leaderSilentFor = time.Second
 
-// Holds reports whether a node may bid, and whether it may go on with its take-over after a win. leaderless is
-// as in ByHand, and leaving is true if the node is stopping or being removed.
+// Holds reports whether a node may bid, and whether it may go on with its take-over after a win. leaderless
+// is as in ByHand, and leaving is true if the node is stopping or being removed.
 func (a Attempt) Holds(now, leaderless time.Duration, log Log, leaving bool) bool {
 	return log.Has(a.Ticket) && !leaving && leaderless >= leaderSilentFor && now <= a.Deadline
 }
