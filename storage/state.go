@@ -40,6 +40,7 @@
 //	apply_receiver.go       event receivers and their progress
 //	apply_cluster.go        nodes, buckets, tokens, levels
 //	drain.go                drained nodes, and the causes
+//	ticket.go               the ticket of an arbiter, and the last automatic take-over
 //	apply_authority.go      the replacement of the certificate authority
 //	recovery.go             the recovery after a restore from a backup
 //	restored.go waits.go    which leases of the backup are certain; how long each pool stays closed
