@@ -100,7 +100,7 @@ func (a *author) tell(episodes []func(), least time.Duration) string {
 	a.say("pause")
 	a.say("converge")
 	a.say("relieve")
-	if len(a.nodes) < 3 {
+	if len(a.nodes) < 3 && (!a.arbiter || len(a.nodes) == 1) {
 		a.say("alarms no_margin")
 	} else {
 		a.say("alarms")
