@@ -49,6 +49,7 @@ func shellWord(word string) string {
 // content summarizes the cells of a column.
 type content struct {
 	filled, addresses, six, cards int
+	ports                         int    // the number of cards that are InfiniBand ports
 	first                         string // the first address or card
 	repeats                       bool   // the first address occurs again
 	sum                           uint64 // is the same for columns that say the same
@@ -87,6 +88,9 @@ func (r *Reader) survey(columns []Column, wanted func(*Column) bool) []content {
 				to.six += min(strings.Count(cell, ":"), 1)
 			case isHardware(cell):
 				to.cards, to.first = to.cards+1, cmp.Or(to.first, cell)
+				if _, isPort := config.ParseGUID(cell); isPort {
+					to.ports++
+				}
 			default:
 				cell, _, _ = strings.Cut(strings.ToLower(cell), ".") // A host name says the same with its domain.
 			}
@@ -304,9 +308,22 @@ func (c *chooser) ofTheDevice(kind string, all []*Column) []*Column {
 	return own
 }
 
+// withoutPorts removes the columns of InfiniBand ports if another column has Ethernet cards, because one
+// address cannot be on both networks.
+func (c *chooser) withoutPorts(all []*Column) []*Column {
+	hasEthernet := func(one *Column) bool { return c.content[one.index].cards > c.content[one.index].ports }
+	if !slices.ContainsFunc(all, hasEthernet) {
+		return all
+	}
+	return slices.DeleteFunc(all, func(one *Column) bool {
+		isOfPorts := c.content[one.index].ports > 0 || plainHeading(one.Name) == portHeading
+		return isOfPorts && !hasEthernet(one) && !one.kept
+	})
+}
+
 // settle chooses the column for a kind, unless one is named.
 func (c *chooser) settle(kind string) error {
-	all := prefer(slices.DeleteFunc(c.plausible(kind), isRuledOut), isExact)
+	all := prefer(c.withoutPorts(slices.DeleteFunc(c.plausible(kind), isRuledOut)), isExact)
 	if len(all) == 0 || c.isNamed(kind) {
 		return nil
 	}

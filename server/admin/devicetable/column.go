@@ -30,6 +30,9 @@ const (
 	fieldNobody = ""       // the column is ignored
 )
 
+// portHeading is the heading of a column of GUIDs, as ibstat names them.
+const portHeading = "portguid"
+
 // kindOf returns the kind of column that a heading names, or "" if it is unknown. The heading must be in
 // lower case, without spaces or punctuation.
 func kindOf(heading string) string {
@@ -45,7 +48,7 @@ func kindOf(heading string) string {
 	case "mac", "macaddress", "macaddr", "hardware", "hardwareaddress", "hwaddress", "hwaddr", "ethernet",
 		"ethernetaddress", "physicaladdress", "chaddr", "lanmac", "wiredmac", "wlanmac", "wifimac",
 		"ethernetmac", "nicmac", "macadresse", "hardwareadresse", "adressemac", "direcciónmac", "indirizzomac",
-		"portguid":
+		portHeading:
 		return fieldHardware
 	case "clientid", "clientidentifier", "uniqueid", "dhcpclientidentifier", "dhcpclientid", "option61",
 		"eindeutigeid", "eindeutigekennung", "clientkennung", "idunique":

@@ -17,7 +17,7 @@ import (
 // isLeaseList reports whether the headings are those of a list of leases. Some may have been removed.
 func isLeaseList(headings []string) bool {
 	const telling = "start_time last_time end_time booked_time reusable_time relay_agent_info from_backup " +
-		"reservation_name iaid circuit_id vendor_class"
+		"reservation_name"
 	has := func(heading string) bool { return slices.Contains(headings, heading) }
 	return has("address") && has("client") && has("hardware_address") &&
 		slices.ContainsFunc(headings, func(h string) bool { return isIn(h, telling) })

@@ -75,3 +75,34 @@ func TestRead_GUIDs(t *testing.T) {
 		}
 	}
 }
+
+// A column of InfiniBand ports beside a column of Ethernet cards belongs to another network.
+func TestRead_GUIDsBesideEthernet(t *testing.T) {
+	const card, guid = "02:67:00:00:00:01", "b8:3f:d2:03:00:4a:68:aa"
+	for text, want := range map[string]string{
+		"ip,mac,Port GUID\n10.0.0.5," + card + ",0xb83fd203004a68aa\n":                         card,
+		"ip,Port GUID,pxe_mac\n10.0.0.5,b83fd203004a68aa," + card + "\n":                       card,
+		"ip,ib_mac,eth_mac\n10.0.0.5,00:00:10:49:fe:80:00:00:00:00:00:00:" + guid + "," + card: card,
+		"10.0.0.5," + card + ",n1,00:00:10:49:fe:80:00:00:00:00:00:00:" + guid + "\n":          card,
+		"ip,mac,Port GUID\n10.0.0.5,,0xb83fd203004a68aa\n":                                     guid,
+	} {
+		table, err := Read([]byte(text), Options{})
+		if err != nil {
+			t.Errorf("%q: %v", text, err)
+		} else if got := table.Rows[0].Reservation.GetHardware(); !slices.Equal(got, []string{want}) {
+			t.Errorf("%q gives the cards %q, want %s", text, got, want)
+		}
+	}
+}
+
+// Headings that a table of reservations can have do not make it a list of leases.
+func TestRead_CustomersAreNoListOfLeases(t *testing.T) {
+	const text = "address,client,hardware_address,circuit_id,vendor_class\n10.0.0.5,Acme,,text:ge-0/0/1,modem\n"
+	table, err := Read([]byte(text), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := table.Rows[0].Reservation; len(r.GetCircuitId()) != 1 || r.GetLabels()["client"] != "Acme" {
+		t.Errorf("got %v, want the switch port and the label client", r)
+	}
+}

@@ -57,6 +57,9 @@ func (c *chooser) recall(kind string) {
 	kept := c.witnessed(open, func(one *Column, row []string, had *adminv1.Reservation) bool {
 		return c.gives(one, kind, row, had)
 	})
+	for _, one := range kept {
+		one.kept = true
+	}
 	switch {
 	case len(open) == 0 && (!c.hasSubstitute(kind) || slices.ContainsFunc(c.fitting(kind), isLikely)):
 		return // The column of the field has gone, so a label may replace it.
