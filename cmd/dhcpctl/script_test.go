@@ -65,6 +65,7 @@ type testKey struct{}
 //	forget        the node keeps no journal
 //	ipv6          the cluster also gets IPv6 subnets and leases
 //	port          an InfiniBand port with a vendor class gets 10.68.0.12
+//	store FILE    a colleague has applied the configuration in FILE, without the checks for new texts
 //	zones         client names are written into zones on DNS servers
 //	exits N CMD…  runs dhcpctl and expects exit code N
 //	follow RE [FILE]  runs the dhcpctl command that matches RE in the output of the last exits, and answers
@@ -101,6 +102,9 @@ func TestScripts(t *testing.T) {
 			"newest": func(ts *testscript.TestScript, _ bool, _ []string) {
 				admintest.Raise(ts.Value(testKey{}).(testing.TB), clusterOf(ts), storage.Level)
 			},
+			"store": func(ts *testscript.TestScript, _ bool, args []string) {
+				admintest.ApplyAsColleague(ts.Value(testKey{}).(testing.TB), clusterOf(ts), ts.ReadFile(args[0]))
+			},
 			"gap": func(ts *testscript.TestScript, _ bool, args []string) {
 				d, err := time.ParseDuration(strings.Join(args, ""))
 				ts.Check(err)
@@ -131,11 +135,13 @@ func scriptLevel(script string) uint32 {
 	older := map[string]uint32{
 		"import":             feature.Notes - 1,
 		"import-csv":         feature.Records - 1,
+		"import-guids":       feature.GUIDs - 1,
 		"import-names":       feature.SentNames - 1,
 		"name":               feature.Zones - 1,
 		"others":             feature.Records - 1,
 		"reservation_record": feature.AddedHosts - 1,
 		"source":             feature.Sources - 1,
+		"sync-levels":        feature.GUIDs - 1,
 		"upgrade":            feature.First,
 	}
 	return cmp.Or(older[script], storage.Level)

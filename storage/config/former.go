@@ -1,12 +1,14 @@
 package config
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 
 	"port67/internal/feature"
 	"port67/storage/lease"
 	"port67/storage/option6"
+	"port67/storage/reservation"
 )
 
 // This file holds what a configuration needs in a cluster at a lower feature level.
@@ -70,6 +72,62 @@ func (c *Config) UninheritedAt(level uint32) []Problem {
 		return c.uninherited()
 	}
 	return nil
+}
+
+// WriteForLevel10 rewrites c, so that it means at feature level 10 what it means at level 11, where possible.
+// Each level repeats the sub-options of option 17 that it inherits, and GUIDs become client identifiers.
+func (c *Config) WriteForLevel10() {
+	c.linkValidator().eachLevel(func(_ string, s *Settings, around []*Settings) {
+		for _, outer := range slices.Backward(around) {
+			s.repeatVendorOptions6(outer)
+		}
+	})
+	for i := range c.Reservations {
+		if r := &c.Reservations[i]; !r.Address.Is6() && !r.Prefix.IsValid() {
+			r.guidsAsClientIDs()
+		}
+	}
+	for i := range c.Subnets {
+		for j := range c.Subnets[i].Reservations {
+			if s := &c.Subnets[i]; s.Prefix.Addr().Is4() {
+				s.Reservations[j].guidsAsClientIDs()
+			}
+		}
+	}
+}
+
+// repeatVendorOptions6 adds to each enterprise in option 17 of s the sub-options that only outer has.
+func (s *Settings) repeatVendorOptions6(outer *Settings) {
+	own := s.vendorOptions6()
+	if len(own) == 0 {
+		return
+	}
+	lost := option6.OtherSubOptions(outer.vendorOptions6(), own)
+	lost = option6.OtherEnterprises(lost, option6.OtherEnterprises(lost, own))
+	i, _ := slices.BinarySearchFunc(s.Options6, optionVendor6, byCode6)
+	s.Options6 = slices.Clone(s.Options6)
+	s.Options6[i].Data = option6.JoinEnterprises(lost, own)
+}
+
+// guidsAsClientIDs replaces the GUIDs of r with the client identifiers that mean the same.
+func (r *Reservation) guidsAsClientIDs() {
+	for i, hw := range slices.Backward(r.Hardware) {
+		if !reservation.IsGUID(hw) {
+			continue
+		}
+		id := lease.GUIDKey(string(hw)).Identifier()
+		isNew := !slices.ContainsFunc(r.ClientID, func(other []byte) bool { return bytes.Equal(other, id) })
+		r.Hardware = slices.Concat(r.Hardware[:i], r.Hardware[i+1:])
+		if isNew {
+			r.ClientID = append(slices.Clip(r.ClientID), id)
+		}
+		if names := r.Hostnames; len(names) > 0 { // They are in the order of the identifiers.
+			r.Hostnames = slices.Concat(names[:i], names[i+1:])
+			if isNew {
+				r.Hostnames = append(r.Hostnames, names[i])
+			}
+		}
+	}
 }
 
 func (c *Config) uninherited() []Problem {

@@ -14,11 +14,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/cmd/dhcpctl/invocation"
+	"port67/internal/feature"
 	"port67/internal/readtext"
 	"port67/internal/textfile"
 	"port67/ops/importer"
 	"port67/ops/importer/syncguard"
 	"port67/server/dhcp/classify"
+	"port67/storage/config"
 	"port67/storage/configfile"
 )
 
@@ -37,7 +39,7 @@ func judgeSettled(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*sy
 	var lost []string
 	rewritten := ""
 	for n := 1; ; n++ {
-		if err := j.readFiles(inv); err != nil {
+		if err := j.readFiles(inv, c); err != nil {
 			return nil, err
 		}
 		r, err := judgeSync(inv, c, j)
@@ -68,7 +70,7 @@ func (j *syncJob) errUnsettled(rewritten string) error {
 }
 
 // readFiles converts the generated files, adds the site file, and records what the result lacks.
-func (j *syncJob) readFiles(inv *invocation.Invocation) error {
+func (j *syncJob) readFiles(inv *invocation.Invocation, c *cobra.Command) error {
 	j.files.Reset()
 	site, err := j.files.Named(j.run.Site, readtext.Document)
 	if err != nil {
@@ -78,7 +80,24 @@ func (j *syncJob) readFiles(inv *invocation.Invocation) error {
 	if err := j.convert(); err != nil {
 		return withRemedy(err, "let the provisioning system write the file, or correct its name or its permissions")
 	}
+	if err := j.fitLevel(inv, c); err != nil {
+		return err
+	}
 	return j.addSite(inv, site)
+}
+
+// fitLevel rewrites the converted configuration for a cluster whose upgrade is not finalized, because nobody
+// can write the generated files differently. It asks the cluster only if the level matters.
+func (j *syncJob) fitLevel(inv *invocation.Invocation, c *cobra.Command) error {
+	needed, _ := j.made.Level()
+	if needed < feature.GUIDs && len(j.made.UninheritedAt(feature.VendorSubOptions-1)) == 0 {
+		return nil
+	}
+	st, err := inv.Status(c)
+	if err == nil && st.GetLevel() < feature.GUIDs {
+		j.made.WriteForLevel10()
+	}
+	return err
 }
 
 // withRemedy adds a remedy to an error of the file system.
@@ -106,7 +125,9 @@ func (j *syncJob) convert() error {
 
 // addSite adds the settings of the site file to the converted configuration, and renders the result.
 func (j *syncJob) addSite(inv *invocation.Invocation, site []byte) error {
-	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, classify.Accept)
+	// Only a node can judge joined names, because it accepts those that are in force.
+	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, classify.Check,
+		(*config.Config).Contradictions)
 	if len(problems) > 0 {
 		for _, p := range problems[1:] {
 			fmt.Fprintln(inv.Err, p)

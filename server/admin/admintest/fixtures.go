@@ -102,7 +102,7 @@ type HourAgoCluster struct{ *Cluster }
 func (HourAgoCluster) Wall(lease.Instant) time.Time { return time.Now().Add(-time.Hour) }
 
 // ApplyAsColleague applies a configuration text as another user.
-func ApplyAsColleague(t *testing.T, c *Cluster, text string) {
+func ApplyAsColleague(t testing.TB, c *Cluster, text string) {
 	t.Helper()
 	conf, err := Parse(text)
 	if err != nil {

@@ -41,6 +41,10 @@ func recordUsing(e *reservationapi.Entry, c *config.Compiled, from *adminv1.Rese
 	if err := setFields(e, from); err != nil {
 		return r, err
 	}
+	if e.HasGUID() && !c.ReadsGUIDs() { // The log would refuse the other rows of a table too.
+		return r, api.ErrField("hardware", "a GUID needs feature level %d: upgrade all nodes to this release, "+
+			"then run dhcpctl cluster upgrade finalize", feature.GUIDs)
+	}
 	in, err := scopeFor(c, from.GetSubnet(), e.Address)
 	if err != nil {
 		return r, err
