@@ -262,7 +262,7 @@ func (t *translator) addClass(k *statement, name, test string, rest []*statement
 // classSettings translates the settings of a class. Conditional settings go into separate classes that come
 // before it, because the first class that sets a value takes precedence.
 func (t *translator) classSettings(v *importer.Value, name, test string, rest []*statement) {
-	l := &levelBuilder{translator: t, obj: v, class: true}
+	l := &levelBuilder{translator: t, obj: v, class: true, classTest: test}
 	l.settings(rest)
 	for _, s := range l.all {
 		if s.key() == "vendor-option-space" && s.when.everybody() {

@@ -68,18 +68,46 @@ func (t *translator) reserve(outside times) {
 				n.value.Add("reservations", ranked(v, uint64(i)))
 			}
 		}
+		t.reportDeniedElsewhere(h, links)
 		switch {
 		case k == nil:
 			t.reportHiddenPools(h)
 			t.global(h, ranked(t.reservation(h, t.elsewhere(h), nil, nil, outside), uint64(i)))
 		case t.knownElsewhere(links):
 			t.global(h, ranked(t.identity(h), math.MaxUint32))
+			t.reportKnownElsewhere(links)
 		}
 	}
 }
 
-// reportHiddenPools reports the settings of pools and classes that a host without an address does not
-// get, because its reservation has the settings of the subnet in which the host is declared.
+// reportDeniedElsewhere reports the deny booting of a host with addresses on links, if dhcpd serves the client
+// on another link.
+func (t *translator) reportDeniedElsewhere(h *scope, links []*scope) {
+	k := (&scope{own: h.said(h.around())}).last("allow booting")
+	if k == nil || k.key() == "allow" || t.ipv6 || len(links) == 0 {
+		return
+	}
+	if slices.ContainsFunc(t.open, func(r span) bool { return !slices.Contains(links, r.in.link()) }) {
+		t.omitOnce(k, "the host is refused on every network, but by dhcpd only on that of its fixed-address",
+			"if the host should be refused everywhere, remove its fixed-address")
+	}
+}
+
+// reportKnownElsewhere reports the statements that no longer refuse a host with addresses on links, because a
+// global reservation makes the host known everywhere.
+func (t *translator) reportKnownElsewhere(links []*scope) {
+	t.closed = slices.DeleteFunc(t.closed, func(r span) bool {
+		if slices.Contains(links, r.in.link()) {
+			return false
+		}
+		t.omitOnce(denialOfUnknown(r.in), "hosts with a fixed-address on another network get an answer here, "+
+			"but not from dhcpd", denyInPools)
+		return true
+	})
+}
+
+// reportHiddenPools reports the settings of pools, classes and other subnets that a host without an address
+// does not get, because its reservation has the settings of the scopes in which the host is declared.
 func (t *translator) reportHiddenPools(h *scope) {
 	in := h.around()
 	if k := h.last("allow booting"); k != nil && k.key() != "allow" {
@@ -89,23 +117,36 @@ func (t *translator) reportHiddenPools(h *scope) {
 		return
 	}
 	t.hidesPools[in] = true
-	inherited := make(map[string]bool)
+	setBy := make(map[string]*scope) // the nearest scope that sets each value
+	var outermost *scope
 	for s := in; !t.everywhere(s); s = s.parent {
-		walk(s.own, func(k *statement) { inherited[nameOf(k)] = !k.whole && nameOf(k) != "" })
+		outermost = s
+		walk(s.own, func(k *statement) {
+			if !k.whole && nameOf(k) != "" {
+				setBy[nameOf(k)] = cmp.Or(setBy[nameOf(k)], s)
+			}
+		})
 	}
 	report := func(k *statement) {
-		if inherited[nameOf(k)] {
-			t.omit(k, "hosts without a fixed address get the value of the subnet in which they are declared",
-				"move these host declarations out of the subnet")
-		}
+		t.omitOnce(k, "hosts without a fixed address get the value of the subnet in which they are declared",
+			"move these host declarations out of the subnet")
 	}
 	for _, r := range t.spans {
-		if r.in.is("pool") && r.in.within(in) {
-			walk(r.in.parameters(), report)
+		if !r.in.within(outermost) {
+			continue
 		}
+		walk(r.in.said(in), func(k *statement) {
+			if s := setBy[nameOf(k)]; s != nil && r.in.within(s) {
+				report(k)
+			}
+		})
 	}
 	for _, class := range t.declared { //lint:sorted the report is sorted into file order
-		walk(class.own, report)
+		walk(class.own, func(k *statement) {
+			if setBy[nameOf(k)] != nil {
+				report(k)
+			}
+		})
 	}
 }
 

@@ -4,7 +4,8 @@
 // they end. They are converted to Kea's format, from which package kea builds our configuration: scope.go
 // collects networks, pools and hosts, parameter.go, times.go, option.go and computed.go convert their
 // settings, and class.go, expression.go and formatted.go convert classes. lease.go and leasehosts.go read
-// lease files, and site.go adds what is needed to follow a generated file.
+// lease files, and site.go adds what is needed to follow a generated file. overlap.go reports the settings
+// that only dhcpd combines.
 //
 // The package opens no files itself; the caller supplies a function for that. Statements that it does not
 // understand are reported as not imported, and anything that they restrict is not opened to all clients.
@@ -90,6 +91,7 @@ func translate(f importer.File, from Sources) (*translator, []*statement, error)
 		solved: make(map[importer.Place]bool), computedIn: make(map[*scope][]*statement),
 		suffixes: make(map[string]int), isIgnored: make(map[string]bool),
 		naming: make(map[*statement]bool), hidesPools: make(map[*scope]bool),
+		omitted:    make(map[*statement]bool),
 		leaseFiles: from.Leases, deleted: make(map[string]bool), stableNames: from.StableNames,
 	}
 	t.site = from.Site
@@ -125,6 +127,7 @@ func translate(f importer.File, from Sources) (*translator, []*statement, error)
 func (t *translator) convert(file []*statement) {
 	t.declareSpaces(file)
 	t.define(file)
+	t.reportUnsentEnterprises(file, false)
 	t.countBootFiles(file)
 	t.sharedNames = namesOutsideHosts(file)
 	t.root = &scope{value: t.out}
@@ -141,6 +144,8 @@ func (t *translator) convert(file []*statement) {
 	t.makeNetworks(outside)
 	t.makeSubnets(outside)
 	t.makePools()
+	t.reportPartlyClosed()
+	t.reportPrefixPools()
 	t.reserve(outside)
 	t.ignore()
 	t.undeclared()
@@ -159,6 +164,8 @@ type translator struct {
 
 	stableNames bool
 	site        importer.Site
+
+	omitted map[*statement]bool // the statements that omitOnce has reported
 
 	leaseFiles map[string][]byte
 	deleted    map[string]bool // the names of the hosts that a lease file marks as deleted
@@ -186,10 +193,13 @@ type translator struct {
 	naming      map[*statement]bool // the results of namesAnywhere
 	sharedNames bool                // the result of namesOutsideHosts
 	testsKnown  bool                // a test on any link can distinguish known from unknown clients
-	strangers   []*scope            // links that distinguish known from unknown clients
+	strangers   []*scope            // links whose pools distinguish known from unknown clients
+	closed      []span              // the ranges for which a statement outside the permits denies unknown clients
+	open        []span              // the other ranges
 
 	timesOfPlaces []times // the different lease times of subnets and pools
 	timedClasses  []variant
+	timedBranches []variant // the conditions outside classes and hosts
 	timedLevels   map[*importer.Value]timedLevel
 
 	unsolved    []*statement            // statements whose value depends on the client
@@ -203,6 +213,14 @@ type translator struct {
 
 func (t *translator) omit(s *statement, why, todo string) {
 	t.Say(s.Place, importer.Omitted, why, todo)
+}
+
+// omitOnce is omit for a statement that can be found several times.
+func (t *translator) omitOnce(s *statement, why, todo string) {
+	if !t.omitted[s] {
+		t.omitted[s] = true
+		t.omit(s, why, todo)
+	}
 }
 
 // setAside is omit for a statement that changes no answer.

@@ -136,7 +136,8 @@ type levelBuilder struct {
 	obj          *importer.Value
 	outer        *scope // the enclosing scope
 	class        bool   // the level is a class, which applies on every network
-	times        times  // first the inherited lease times, then the effective ones
+	classTest    string
+	times        times // first the inherited lease times, then the effective ones
 	host         bool
 	all          []setting
 	ownTimes     []*statement // the unconditional statements that set lease times
@@ -164,7 +165,7 @@ func (l *levelBuilder) build(list []*statement) times {
 	outside := l.times
 	l.settings(list)
 	l.varyTimes(outside)
-	l.reportHostTimes()
+	l.reportHostTimes(outside)
 	for _, b := range l.some {
 		if len(b.obj.Keys) == 0 {
 			continue
@@ -208,20 +209,20 @@ func (l *levelBuilder) settings(list []*statement) {
 		slices.Reverse(b.said)
 		if said := l.set(b.said, b.obj); len(said) > 0 {
 			l.variants = append(l.variants, variant{when: b.when, said: said})
-			l.setTimes(b.obj, slices.Concat(l.ownTimes, said), said)
+			l.setTimes(b.obj, b.when, slices.Concat(l.ownTimes, said), said)
 		}
 	}
 	if len(l.ownTimes) > 0 {
-		l.setTimes(l.obj, l.ownTimes, l.ownTimes)
+		l.setTimes(l.obj, condition{}, l.ownTimes, l.ownTimes)
 		l.times = l.timesIn(l.ownTimes, l.times)
 	}
 	l.spaces()
 }
 
 // setTimes puts the lease times that result from all into obj, which itself has the statements own.
-func (l *levelBuilder) setTimes(obj *importer.Value, all, own []*statement) {
+func (l *levelBuilder) setTimes(obj *importer.Value, when condition, all, own []*statement) {
 	if l.class {
-		l.classTimes(obj, all)
+		l.classTimes(obj, when, all)
 	} else {
 		l.timesIn(all, l.times).into(obj, own)
 	}

@@ -97,9 +97,6 @@ func (t *translator) permit(r *span, pool *importer.Value) bool {
 			"to use the range, add it by hand without this statement")
 		return false
 	}
-	if !t.ipv6 && t.deniesUnknown(r.in) {
-		denied = append(denied, "UNKNOWN")
-	}
 	for _, p := range r.in.permits() {
 		name, ok := permitted(strings.ToLower(phrase(p.words[1:])), p)
 		if !ok || p.key() != "allow" && t.partial[name] {
@@ -128,14 +125,11 @@ func (t *translator) permit(r *span, pool *importer.Value) bool {
 	if all {
 		allowed = nil
 	}
+	if t.noteAccess(r, slices.Concat(allowed, denied)) {
+		denied = slices.Insert(denied, 0, "UNKNOWN")
+	}
 	if i := slices.Index(denied, "UNKNOWN"); i >= 0 && len(allowed) == 0 {
 		allowed, denied = []string{"KNOWN"}, slices.Delete(denied, i, i+1)
-	}
-	if slices.ContainsFunc(append(allowed, denied...), func(name string) bool {
-		return strings.HasSuffix(name,
-			"KNOWN")
-	}) {
-		t.strangers = append(t.strangers, r.in.link())
 	}
 	for _, name := range allowed {
 		pool.Add("client-classes", importer.NewText(r.Place, name))
@@ -173,19 +167,75 @@ func permitted(what string, p *statement) (string, bool) {
 	return "", false
 }
 
-// deniesUnknown reports whether s refuses clients that have no host declaration.
-func (t *translator) deniesUnknown(s *scope) bool {
-	for ; s != nil; s = s.parent {
-		for _, k := range slices.Backward(s.parameters()) {
-			switch nameOf(k) {
-			case "allow unknown-clients", "allow unknown clients":
-				return k.key() != "allow"
-			case "boot-unknown-clients":
-				return !k.on()
-			}
-		}
+// noteAccess records how a range treats the hosts of other links, and reports whether it refuses them. They
+// are known for the permits, which refer to classes, but unknown for a statement outside the permits.
+func (t *translator) noteAccess(r *span, classes []string) (closed bool) {
+	if !t.ipv6 && t.deniesUnknown(r.in) {
+		t.closed = append(t.closed, *r)
+		return true
+	}
+	t.open = append(t.open, *r)
+	if slices.Contains(classes, "KNOWN") || slices.Contains(classes, "UNKNOWN") {
+		t.strangers = append(t.strangers, r.in.link())
 	}
 	return false
+}
+
+// denyInPools is the remedy for a deny unknown-clients that acts here as it would in a pool of dhcpd.
+const denyInPools = "if that is acceptable, move the statement into the pools"
+
+// reportPartlyClosed reports the statements that deny unknown clients for only some ranges of a link. dhcpd
+// evaluates them after it has chosen an address, so it does not try the other ranges.
+func (t *translator) reportPartlyClosed() {
+	open := make(map[*scope]bool)
+	for _, r := range t.open {
+		open[r.in.link()] = open[r.in.link()] || r.permitsUnknown()
+	}
+	for _, r := range t.closed {
+		if open[r.in.link()] && r.permitsUnknown() {
+			t.omitOnce(denialOfUnknown(r.in), "unknown clients get an address from the other ranges of the "+
+				"network, whereas dhcpd does not answer if it has chosen one of these ranges", denyInPools)
+		}
+	}
+}
+
+// permitsUnknown reports whether the permits of a range can admit an unknown client.
+func (r *span) permitsUnknown() bool {
+	var allowed []string
+	for _, p := range r.in.permits() {
+		name, _ := permitted(strings.ToLower(phrase(p.words[1:])), p)
+		if p.key() == "allow" {
+			allowed = append(allowed, name)
+		} else if name == "UNKNOWN" {
+			return false
+		}
+	}
+	return !slices.Equal(slices.Compact(allowed), []string{"KNOWN"})
+}
+
+// deniesUnknown reports whether s refuses clients that have no host declaration.
+func (t *translator) deniesUnknown(s *scope) bool { return denialOfUnknown(s) != nil }
+
+// denialOfUnknown returns the statement by which s refuses clients without a host declaration, or nil.
+func denialOfUnknown(s *scope) *statement {
+	for ; s != nil; s = s.parent {
+		for _, k := range slices.Backward(s.parameters()) {
+			var allows bool
+			switch nameOf(k) {
+			case "allow unknown-clients", "allow unknown clients":
+				allows = k.key() == "allow"
+			case "boot-unknown-clients":
+				allows = k.on()
+			default:
+				continue
+			}
+			if allows {
+				return nil
+			}
+			return k
+		}
+	}
+	return nil
 }
 
 // decidesAboutUnknown reports whether k denies unknown clients, or allows them although a range denies them.

@@ -3,6 +3,7 @@ package isc
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"port67/ops/importer"
 )
@@ -118,6 +119,11 @@ type variant struct {
 	said  []*statement
 }
 
+// follows reports whether a client of v can be in an earlier class whose lease times have moved.
+func (v variant) follows(earlier variant) bool {
+	return earlier.moved && !earlier.when.excludes(v.when)
+}
+
 // timedLevel holds the conditional lease times of a level. If the level has unconditional lease times too, it
 // is closed, and variants includes those of the outer levels.
 type timedLevel struct {
@@ -146,13 +152,16 @@ func (t *translator) placeTimes(root *scope) []times {
 
 // classTimes puts lease times into a class if its clients get the same times everywhere. Otherwise the levels
 // that have lease times get the times of the class in by-class.
-func (l *levelBuilder) classTimes(obj *importer.Value, said []*statement) {
-	v := variant{class: obj, said: said}
+func (l *levelBuilder) classTimes(obj *importer.Value, when condition, said []*statement) {
+	when.test = strings.TrimSuffix(both(l.classTest, when.test), " and ")
+	v := variant{class: obj, when: when, said: said}
 	first := l.timesIn(said, l.timesOfPlaces[0])
 	v.moved = slices.ContainsFunc(l.timesOfPlaces, func(now times) bool {
 		return l.timesIn(said, now).reconciled() != first.reconciled()
 	})
 	if len(l.timedClasses) < timedClassesMax {
+		// The times in a class would override those of an earlier class that have moved.
+		v.moved = v.moved || slices.ContainsFunc(l.timedClasses, v.follows)
 		l.timedClasses = append(l.timedClasses, v)
 	} else if v.moved {
 		v.moved = false
@@ -166,15 +175,23 @@ func (l *levelBuilder) classTimes(obj *importer.Value, said []*statement) {
 
 // reportHostTimes reports the lease times of a host without a fixed address, if dhcpd completes them with
 // other times of a subnet or pool. The reservation has the same times everywhere.
-func (l *levelBuilder) reportHostTimes() {
-	if !l.host || l.outer != nil || len(l.ownTimes) == 0 {
+func (l *levelBuilder) reportHostTimes(outside times) {
+	if !l.host || l.outer != nil {
 		return
 	}
-	if slices.ContainsFunc(l.timesOfPlaces, func(now times) bool {
-		return l.timesIn(l.ownTimes, now).reconciled() != l.times.reconciled()
-	}) {
-		l.omit(l.ownTimes[0], "the host gets the same lease times everywhere, but dhcpd takes the times that the "+
-			"host does not set from the subnet or pool", "set all lease times in the host declaration")
+	for _, own := range append([]variant{{said: l.ownTimes}}, l.variants...) {
+		if len(own.said) == 0 {
+			continue
+		}
+		said := slices.Concat(l.ownTimes, own.said)
+		ours := l.timesIn(said, outside).reconciled()
+		if slices.ContainsFunc(l.timesOfPlaces, func(now times) bool {
+			differs := func(v variant) bool { return l.timesIn(said, l.timesIn(v.said, now)).reconciled() != ours }
+			return differs(variant{}) || slices.ContainsFunc(l.timedBranches, differs)
+		}) {
+			l.omit(own.said[0], "the host gets the same lease times everywhere, but dhcpd takes the times that the "+
+				"host does not set from the subnet, pool or condition", "set all lease times in the host declaration")
+		}
 	}
 }
 
@@ -198,22 +215,27 @@ func (l *levelBuilder) varyTimes(outside times) {
 		now.into(b.obj, v.said)
 		return []branch{b}
 	}
+	if !l.host {
+		l.timedBranches = append(l.timedBranches, l.variants...)
+	}
+	outer := l.outerVariants()
+	l.reportCombinedTimes(outer, outside)
 	var conditions, classes []branch
-	for s := l.outer; s != nil && own.closed; s = s.parent {
-		outer := l.timedLevels[s.value]
-		for _, v := range outer.variants {
+	for _, v := range slices.Backward(outer) {
+		if own.closed {
 			v.said = slices.Concat(v.said, l.ownTimes)
-			conditions, own.variants = append(conditions, branchFor(v, v.said, false)...), append(own.variants, v)
-		}
-		if outer.closed {
-			break
+			conditions = slices.Concat(branchFor(v, v.said, len(conditions) > 0), conditions)
+			own.variants = slices.Insert(slices.Clip(own.variants), len(l.variants), v)
 		}
 	}
-	for _, v := range l.timedClasses { // Classes override all levels except hosts.
+	for i, v := range l.timedClasses { // Classes override all levels except hosts.
+		hides := slices.ContainsFunc(l.timedClasses[i+1:], func(o variant) bool { return !o.when.excludes(v.when) })
 		if l.host && own.closed {
-			classes = append(classes, branchFor(v, slices.Concat(v.said, l.ownTimes), len(conditions) > 0)...)
+			hides = hides || len(conditions) > 0
+			classes = append(classes, branchFor(v, slices.Concat(v.said, l.ownTimes), hides)...)
 		} else if v.moved && !l.host {
-			classes = append(classes, branchFor(v, slices.Concat(l.ownTimes, v.said), len(own.variants) > 0)...)
+			hides = hides || len(own.variants)+len(outer) > 0
+			classes = append(classes, branchFor(v, slices.Concat(l.ownTimes, v.said), hides)...)
 		}
 	}
 	if l.host {
@@ -221,4 +243,16 @@ func (l *levelBuilder) varyTimes(outside times) {
 	} else {
 		l.some = slices.Concat(classes, l.some, conditions)
 	}
+}
+
+// outerVariants returns the conditional lease times of the enclosing levels, in the order of precedence.
+func (l *levelBuilder) outerVariants() (out []variant) {
+	for s := l.outer; s != nil; s = s.parent {
+		outer := l.timedLevels[s.value]
+		out = append(out, outer.variants...)
+		if outer.closed {
+			break
+		}
+	}
+	return out
 }

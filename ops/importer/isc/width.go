@@ -46,6 +46,27 @@ func (t *translator) declareSpaces(list []*statement) {
 	})
 }
 
+// reportUnsentEnterprises reports the sub-options of option 125 that dhcpd does not send. It encapsulates the
+// space of an enterprise only if the list of enterprises has a value of its own. around reports whether an
+// enclosing block sets such a value.
+func (t *translator) reportUnsentEnterprises(list []*statement, around bool) {
+	spaceOf := func(k *statement) string {
+		if t.ipv6 || k.key() != "option" || defines(k) {
+			return ""
+		}
+		space, _, _ := t.findOption(k.word(1).text)
+		return space
+	}
+	sent := around || slices.ContainsFunc(list, func(k *statement) bool { return t.options.byEnterprise[spaceOf(k)] })
+	for _, k := range list {
+		if _, nested := t.options.enterprises[spaceOf(k)]; nested && !sent {
+			t.omit(k, "the value is sent in option 125, which dhcpd sends only if the space of enterprises also "+
+				"has a value of its own", "remove the statement, or set a string option of that space in this block")
+		}
+		t.reportUnsentEnterprises(k.block, sent)
+	}
+}
+
 // irregular reports whether the options of a space have other widths than sub-options have here.
 func (t *translator) irregular(space string) bool {
 	w, declared := t.options.widths[space]
