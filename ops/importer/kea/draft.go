@@ -16,6 +16,8 @@ type settings struct {
 	at      map[string]*node
 	guarded []guardedOption
 	byClass []*classSettings
+	// valid and preferred are the DHCPv6 lifetimes that Kea has at the level, in seconds; nil if it has none.
+	valid, preferred *uint32
 }
 
 // classSettings holds the settings of a level that apply only to some classes.

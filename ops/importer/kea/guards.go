@@ -238,13 +238,7 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 				continue
 			}
 			o.demand, o.Classes = true, []string{k.name}
-			for _, other := range t.draft.classes { // Kea evaluates required classes last.
-				trial := o
-				if trial.yieldsTo(&other.settings) {
-					o.Classes = append(o.Classes, notPrefix+other.name)
-				}
-			}
-			s.guarded = append(s.guarded, o)
+			s.guarded = append(s.guarded, t.afterClasses(o)...)
 			if slices.Contains(k.always, o.id()) {
 				s.always(o.id())
 			}
@@ -256,6 +250,30 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 		}
 		t.changed(name, "the settings of the class were copied to this level, restricted to the class "+k.name, "")
 	}
+}
+
+// afterClasses restricts an option of a required class to the clients whose other classes do not set it,
+// because Kea evaluates required classes last. Option 17 is split where such a class sets only a part of it.
+func (t *translator) afterClasses(o guardedOption) []guardedOption {
+	parts := []guardedOption{o}
+	for _, other := range t.draft.classes {
+		var next []guardedOption
+		for _, part := range parts {
+			rest := part
+			part.Classes = append(slices.Clip(part.Classes), notPrefix+other.name)
+			if rest.yieldsTo(&other.settings) {
+				next = append(next, part)
+				continue
+			}
+			next = append(next, rest)
+			if part.id() == id6(optionVendor6) && !reflect.DeepEqual(part.six, rest.six) {
+				part.six = &config.Option6{Code: optionVendor6, Data: option6.OtherSubOptions(part.six.Data, rest.six.Data)}
+				next = append(next, part)
+			}
+		}
+		parts = slices.DeleteFunc(next, func(g guardedOption) bool { return g.six != nil && len(g.six.Data) == 0 })
+	}
+	return parts
 }
 
 // yieldsTo reports whether s replaces the whole value of g. It removes the sub-options of option 17 that

@@ -5,7 +5,7 @@
 // the related files turn the tree into a draft of our configuration. links.go determines which subnets share
 // a link, report.go reports the result for every keyword, and prune.go removes from the draft whatever our
 // configuration cannot express. Package expression translates the tests of classes. memfile.go reads and
-// writes the lease file.
+// writes the lease file. overlap.go covers the settings that Kea takes from several places for one client.
 //
 // DHCPv4 and DHCPv6 use the same code. The parts specific to DHCPv6 are in options6.go and in subnets6.go,
 // which also merges both protocols into one configuration. ddns.go translates DNS updates.

@@ -110,6 +110,8 @@ func (t *translator) settingsOf(obj *node, s *settings, above level) level {
 	l := t.pressure(obj, s, t.lifetimes(obj, s, above))
 	if t.ipv6 {
 		l = t.preferred(obj, s, l)
+		s.valid = cmp.Or(l.said.value, l.said.least, l.said.most)
+		s.preferred = l.preferred
 		l = t.settings6(obj, s, l)
 	}
 	l = t.timers(obj, s, l)

@@ -50,6 +50,10 @@ func (t *translator) root(file, obj *node) {
 	}
 	t.orderByID()
 	t.uniqueHosts()
+	if !t.classesFirst {
+		t.reportOverlaps()
+		t.completeLifetimes()
+	}
 	t.links()
 	t.excludeLastOctets()
 	t.globalReservations()
