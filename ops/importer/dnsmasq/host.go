@@ -154,6 +154,27 @@ func (t *translator) completeHosts() {
 	}
 }
 
+// reportTwins reports the lines for a hardware address that is part of the identifier in another line. dnsmasq
+// uses only the line with the identifier, but here the device also gets the tags of the other line, and its
+// address if the first line has none.
+func (t *translator) reportTwins() {
+	byCard := make(map[string]*host)
+	for _, h := range t.hosts {
+		if len(h.id) >= 6 && !h.idIsText && (!t.byMAC || len(t.subnets6) > 0) {
+			byCard[config.FormatHardware(h.id[len(h.id)-6:])] = h
+		}
+	}
+	for _, h := range t.hosts {
+		for _, mac := range h.macs {
+			twin := byCard[mac]
+			if twin != nil && !slices.Equal(twin.id, h.id) && (len(h.set) > 0 || twin.roams() && !h.roams()) {
+				t.Say(h.Place, importer.Omitted, fmt.Sprintf("%s:%d names the same device by id:, so dnsmasq prefers "+
+					"that line, but here the device can get values of both", twin.File, twin.Line), "merge the lines")
+			}
+		}
+	}
+}
+
 const laterLine = "a later line describes the same client, and dnsmasq uses that line"
 
 // placeHosts gives each subnet the hosts with an address in it. The hosts without an address become global.

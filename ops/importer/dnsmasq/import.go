@@ -79,6 +79,7 @@ func (t *translator) prepare() {
 	t.completeHosts()
 	t.borrowSubnets()
 	t.listHosts()
+	t.reportTwins()
 	t.patterns()
 	t.domainsOfSubnets()
 	t.planTFTP()
