@@ -21,7 +21,6 @@ func TestDnsmasq_Generated(t *testing.T) { playGenerated(t, Dnsmasq(), generateD
 type dnsmasqFile struct {
 	*rand.Rand
 	four, six bool
-	byID      bool // the lines of the last machine name its identifier instead of its hardware address
 	links     []int
 	lines     []string
 	tags      []string          // the tags that clients can have, whatever their range
@@ -36,7 +35,6 @@ func generateDnsmasq(r *rand.Rand) Case {
 	family := r.IntN(5)
 	f := &dnsmasqFile{Rand: r, four: family != 0, six: family <= 2, rangeTags: make(map[bool][]string)}
 	f.links = [][]int{{67}, {67}, {68}, {67, 68}, {67, 68}}[r.IntN(5)]
-	f.byID = f.oneIn(2)
 	f.settings()
 	f.setters()
 	for n := range dnsmasqMachines {
@@ -44,7 +42,7 @@ func generateDnsmasq(r *rand.Rand) Case {
 			continue
 		}
 		f.host(n, 0)
-		if f.oneIn(10) {
+		if f.oneIn(10) || n == dnsmasqMachines-1 && f.oneIn(4) {
 			f.host(n, 1)
 		}
 	}
@@ -145,13 +143,14 @@ func (f *dnsmasqFile) setters() {
 
 func dnsmasqHardware(n int) string { return fmt.Sprintf("02:67:%02x:00:00:%02x", n%2, n+1) }
 
-// dnsmasqID is the client identifier and DUID of the last machine.
-const dnsmasqID = "\x00\x04identity-of-four"
+// dnsmasqID is the client identifier and DUID of the last machine. It contains the hardware address, because
+// otherwise a file does not show that a line with the identifier and a line with the address mean one device.
+const dnsmasqID = "\x00\x03\x00\x01\x02\x67\x01\x00\x00\x04"
 
 // host adds the k-th line for the n-th machine.
 func (f *dnsmasqFile) host(n, k int) {
 	words := []string{dnsmasqHardware(n)}
-	if n == dnsmasqMachines-1 && f.byID {
+	if n == dnsmasqMachines-1 && f.oneIn(2) {
 		words[0] = "id:" + strings.ReplaceAll(fmt.Sprintf("% x", dnsmasqID), " ", ":")
 	}
 	if !f.oneIn(3) {

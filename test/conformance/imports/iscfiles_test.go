@@ -53,13 +53,21 @@ func usualLifetimes6() []Usual {
 		{"we send the default T1 and T2 instead of leaving them to the client", func(d *Difference) bool {
 			return d.Theirs == "0" && (strings.HasSuffix(d.What, " T1") || strings.HasSuffix(d.What, " T2"))
 		}},
+		{"all IAs of a reply have the same T1 and T2, as RFC 9915 requires", func(d *Difference) bool {
+			return d.Client.Kind == Both6 && (strings.HasSuffix(d.What, " T1") || strings.HasSuffix(d.What, " T2"))
+		}},
 		{"the preferred lifetime is rounded down to a thousandth of the lease time", func(d *Difference) bool {
 			theirs, _ := strconv.Atoi(d.Theirs) // A missing time counts as 0.
 			ours, _ := strconv.Atoi(d.Ours)
-			_, time, _ := strings.Cut(d.What, " ")
-			return slices.Contains([]string{"preferred", "T1", "T2"}, time) && ours <= theirs && theirs-ours <= 44
+			return followsPreferred(d) && ours <= theirs && theirs-ours <= 44
 		}},
 	}
+}
+
+// followsPreferred reports whether d is in the preferred lifetime, or in a time that is derived from it.
+func followsPreferred(d *Difference) bool {
+	_, time, _ := strings.Cut(d.What, " ")
+	return slices.Contains([]string{"preferred", "T1", "T2"}, time)
 }
 
 // site holds what the generators for dhcpd and Kea share: the protocol, the networks and the clients.
@@ -121,7 +129,7 @@ func (s *site) addClient(name string, network int) string {
 		c.Relay = s.address(relayedNet, 1)
 	}
 	if s.six {
-		c.Kind = []Kind{Address6, Address6, Prefix6}[s.r.IntN(3)]
+		c.Kind = []Kind{Address6, Address6, Prefix6, Both6}[s.r.IntN(4)]
 	} else if s.oneIn(4) {
 		c.Lease = []uint32{400, 5000, 100000}[s.r.IntN(3)]
 	}
@@ -202,7 +210,11 @@ func (f *iscFile) definitions() {
 	}
 	f.add("option rack code 240 = text;")
 	f.add("%s", f.any("vendor-option-space ztp;", "option ztp-options code 43 = encapsulate ztp;",
-		"option ztp-options code 241 = encapsulate ztp;"))
+		"option ztp-options code 241 = encapsulate ztp;", "option vendor.ztp code 32473 = encapsulate ztp;"))
+	if f.oneIn(3) {
+		f.add("option vendor.own code 9 = string;")
+		f.add("option vendor.own 01:01:01;")
+	}
 }
 
 // statement returns a setting for a kind of scope.
@@ -215,9 +227,7 @@ func (f *iscFile) statement(scope string) string {
 		`option ztp.image "image-#"`, `option ztp.script "script-#"`, strings.Join(times, "; "),
 		fmt.Sprint("option dhcp-renewal-time ", 50+f.r.IntN(50)),
 	}
-	if scope != "class" && scope != "branch" { // The times of several classes and branches are not combined.
-		list = append(list, times...)
-	}
+	list = append(list, times...)
 	if f.six {
 		list = append(list, "option dhcp6.name-servers @, @", "option dhcp6.name-servers @",
 			`option dhcp6.domain-search "d#.example.org"`, `option dhcp6.rack "rack-#"`,
@@ -328,7 +338,11 @@ func (f *iscFile) pool(network, first int) {
 func (f *iscFile) host(network int) {
 	n := len(f.clients)
 	name := fmt.Sprint("host", n)
-	hardware := f.addClient(name, network)
+	visits := network
+	if f.oneIn(4) {
+		visits = localNet + f.r.IntN(2)
+	}
+	hardware := f.addClient(name, visits)
 	f.block("host "+name, func() {
 		if f.six && !f.oneIn(4) {
 			f.add("host-identifier option dhcp6.client-id 00:03:00:01:%s;", hardware)
@@ -340,6 +354,9 @@ func (f *iscFile) host(network int) {
 		}
 		if f.six && f.oneIn(4) {
 			f.add("fixed-prefix6 2001:db8:f%d::/56;", n)
+		}
+		if f.oneIn(12) {
+			f.add("deny booting;")
 		}
 		f.settings("host")
 	})

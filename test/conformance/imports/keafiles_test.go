@@ -6,7 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
+
+	"port67/ops/importer"
 )
 
 //lab:quick
@@ -18,6 +21,9 @@ func TestKea_Generated(t *testing.T) {
 	}}, Usual{"Kea returns option 17 even without sub-options", func(d *Difference) bool {
 		return d.What == "option6 17" && d.Theirs == "[00 00 7e d9]" && d.Ours == ""
 	}})
+	// Kea refuses a class that has the bounds of valid-lifetime without that statement.
+	s.Partial = func(e importer.Entry) bool { return strings.HasPrefix(e.Why, "the preferred lifetime of the class") }
+	s.Explains = func(e importer.Entry, d *Difference) bool { return s.Partial(e) && followsPreferred(d) }
 	playGenerated(t, forClients(s), generateKea, 8)
 }
 
@@ -137,7 +143,7 @@ func (f *keaFile) lifetimes(o keaObject, withTimers bool) {
 		o["min-valid-lifetime"] = 3700 + f.next()
 		o["max-valid-lifetime"] = 8000 + f.next()
 	}
-	if f.six && (!withTimers || f.oneIn(2)) { // Otherwise a class would scale the preferred lifetime.
+	if f.six && f.oneIn(2) {
 		o["preferred-lifetime"] = 2000 + 100*f.r.IntN(10)
 	}
 	if withTimers && f.oneIn(2) {
@@ -181,10 +187,7 @@ func (f *keaFile) subnet(network int) keaObject {
 			"prefix": fmt.Sprintf("2001:db8:%d00::", network), "prefix-len": 48, "delegated-len": 56,
 		}))
 	}
-	if network != localNet { // In a shared network, Kea uses a reservation only for leases of its own subnet.
-		return s
-	}
-	for range f.r.IntN(4) {
+	for range f.r.IntN(map[int]int{localNet: 4, relayedNet: 2, secondNet: 2}[network]) {
 		n := len(f.clients)
 		r := f.reservation(network)
 		switch {
@@ -211,7 +214,7 @@ func (f *keaFile) reservation(network int) keaObject {
 	if r["option-data"] == nil || f.oneIn(2) { // Kea refuses an empty reservation.
 		r["hostname"] = f.fill("name-#")
 	}
-	if network == localNet && f.oneIn(2) { // In a shared network, Kea assigns the class after the lease.
+	if f.oneIn(2) {
 		r["client-classes"] = []string{"listed"}
 	}
 	return r
