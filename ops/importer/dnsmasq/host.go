@@ -154,9 +154,9 @@ func (t *translator) completeHosts() {
 	}
 }
 
-// reportTwins reports the lines for a hardware address that is part of the identifier in another line. dnsmasq
-// uses only the line with the identifier, but here the device also gets the tags of the other line, and its
-// address if the first line has none.
+// reportTwins reports the lines for a hardware address that is part of the identifier in another line.
+// dnsmasq uses only the line with the identifier, but here the device also gets the tags of the other line,
+// and its address if the first line has none.
 func (t *translator) reportTwins() {
 	byCard := make(map[string]*host)
 	for _, h := range t.hosts {

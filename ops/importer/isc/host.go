@@ -80,8 +80,8 @@ func (t *translator) reserve(outside times) {
 	}
 }
 
-// reportDeniedElsewhere reports the deny booting of a host with addresses on links, if dhcpd serves the client
-// on another link.
+// reportDeniedElsewhere reports the deny booting of a host with addresses on links, if dhcpd serves the
+// client on another link.
 func (t *translator) reportDeniedElsewhere(h *scope, links []*scope) {
 	k := (&scope{own: h.said(h.around())}).last("allow booting")
 	if k == nil || k.key() == "allow" || t.ipv6 || len(links) == 0 {

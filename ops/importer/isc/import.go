@@ -194,7 +194,7 @@ type translator struct {
 	sharedNames bool                // the result of namesOutsideHosts
 	testsKnown  bool                // a test on any link can distinguish known from unknown clients
 	strangers   []*scope            // links whose pools distinguish known from unknown clients
-	closed      []span              // the ranges for which a statement outside the permits denies unknown clients
+	closed      []span              // the ranges that deny unknown clients outside their permits
 	open        []span              // the other ranges
 
 	timesOfPlaces []times // the different lease times of subnets and pools

@@ -30,7 +30,7 @@ func (l *levelBuilder) reportCombinedTimes(outer []variant, outside times) {
 		for j := i + 1; j < len(list); j++ {
 			for _, k := range list[j].said {
 				sameTime := func(p *statement) bool { return p.key() == k.key() }
-				if l.omitted[k] || slices.ContainsFunc(first.said, sameTime) || first.when.excludes(list[j].when) ||
+				if l.omitted[k] || slices.ContainsFunc(first.said, sameTime) || !first.overlaps(list[j]) ||
 					result(i, []*statement{k}, j < overriding) == result(i, nil, false) {
 					continue
 				}

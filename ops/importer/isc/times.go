@@ -117,11 +117,16 @@ type variant struct {
 	moved bool // the class itself has no lease times, because they depend on the subnet or pool
 	when  condition
 	said  []*statement
+	// hides holds the later classes with lease times in which a client of the class can be too.
+	hides []*importer.Value
 }
 
-// follows reports whether a client of v can be in an earlier class whose lease times have moved.
-func (v variant) follows(earlier variant) bool {
-	return earlier.moved && !earlier.when.excludes(v.when)
+// overlaps reports whether a client of v can also be a client of a variant with lower precedence.
+func (v variant) overlaps(later variant) bool {
+	if v.class != nil && later.class != nil {
+		return slices.Contains(v.hides, later.class)
+	}
+	return !v.when.excludes(later.when)
 }
 
 // timedLevel holds the conditional lease times of a level. If the level has unconditional lease times too, it
@@ -160,8 +165,12 @@ func (l *levelBuilder) classTimes(obj *importer.Value, when condition, said []*s
 		return l.timesIn(said, now).reconciled() != first.reconciled()
 	})
 	if len(l.timedClasses) < timedClassesMax {
-		// The times in a class would override those of an earlier class that have moved.
-		v.moved = v.moved || slices.ContainsFunc(l.timedClasses, v.follows)
+		for i, earlier := range l.timedClasses {
+			if !earlier.when.excludes(when) {
+				l.timedClasses[i].hides = append(l.timedClasses[i].hides, obj)
+				v.moved = v.moved || earlier.moved // The times in a class override those that have moved.
+			}
+		}
 		l.timedClasses = append(l.timedClasses, v)
 	} else if v.moved {
 		v.moved = false
@@ -228,8 +237,8 @@ func (l *levelBuilder) varyTimes(outside times) {
 			own.variants = slices.Insert(slices.Clip(own.variants), len(l.variants), v)
 		}
 	}
-	for i, v := range l.timedClasses { // Classes override all levels except hosts.
-		hides := slices.ContainsFunc(l.timedClasses[i+1:], func(o variant) bool { return !o.when.excludes(v.when) })
+	for _, v := range l.timedClasses { // Classes override all levels except hosts.
+		hides := len(v.hides) > 0
 		if l.host && own.closed {
 			hides = hides || len(conditions) > 0
 			classes = append(classes, branchFor(v, slices.Concat(v.said, l.ownTimes), hides)...)

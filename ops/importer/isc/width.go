@@ -57,7 +57,9 @@ func (t *translator) reportUnsentEnterprises(list []*statement, around bool) {
 		space, _, _ := t.findOption(k.word(1).text)
 		return space
 	}
-	sent := around || slices.ContainsFunc(list, func(k *statement) bool { return t.options.byEnterprise[spaceOf(k)] })
+	sent := around || slices.ContainsFunc(list, func(k *statement) bool {
+		return t.options.byEnterprise[spaceOf(k)]
+	})
 	for _, k := range list {
 		if _, nested := t.options.enterprises[spaceOf(k)]; nested && !sent {
 			t.omit(k, "the value is sent in option 125, which dhcpd sends only if the space of enterprises also "+

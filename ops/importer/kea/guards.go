@@ -267,7 +267,8 @@ func (t *translator) afterClasses(o guardedOption) []guardedOption {
 			}
 			next = append(next, rest)
 			if part.id() == id6(optionVendor6) && !reflect.DeepEqual(part.six, rest.six) {
-				part.six = &config.Option6{Code: optionVendor6, Data: option6.OtherSubOptions(part.six.Data, rest.six.Data)}
+				shared := option6.OtherSubOptions(part.six.Data, rest.six.Data)
+				part.six = &config.Option6{Code: optionVendor6, Data: shared}
 				next = append(next, part)
 			}
 		}
