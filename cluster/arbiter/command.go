@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Command is the path of a program that gets the cluster ID, the old value and the new value as arguments, and
-// prints the value that is then stored. It runs without the node's capabilities, and is killed with its
+// Command is the path of a program that gets the cluster ID, the old value and the new value as arguments,
+// and prints the value that is then stored. It runs without the node's capabilities, and is killed with its
 // children when the context ends.
 type Command string
 

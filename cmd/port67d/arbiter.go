@@ -78,7 +78,7 @@ func tryArbiterInUnit(ctx context.Context, s *node.Settings, cluster string) err
 	defer cancel()
 	unit, err := exec.CommandContext(ctx, "systemctl", "cat", "port67.service").Output()
 	if err != nil {
-		return fmt.Errorf("not tried: systemctl cat: %w", err)
+		return fmt.Errorf("not tried: reading the unit: %w", err)
 	}
 	program, err := os.Executable()
 	if err != nil {
