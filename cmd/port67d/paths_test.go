@@ -23,7 +23,7 @@ func TestSettingKeys_AreTriedUnderTheUnit(t *testing.T) {
 		t.Fatal(err, problems)
 	}
 	for _, k := range settingKeys() {
-		if strings.HasPrefix(k.path, "arbiter.") { // These keys exclude each other: see arbiter_unit_test.go there.
+		if strings.HasPrefix(k.path, "arbiter.") { // These keys exclude each other: see TestArbiter_* there.
 			continue
 		}
 		if _, ok := tried[k.path]; !ok {
