@@ -21,8 +21,8 @@ import (
 	"port67/internal/readtext"
 )
 
-// checkArbiter returns the reason why the node could not use its arbiter. Like checkPaths, it tests nothing if
-// the user of the node is unknown. A node that checks a program before its restart does not wait for it.
+// checkArbiter returns the reason why the node could not use its arbiter. It needs to know the user of
+// the node. A node that checks a program before its restart does not wait for the arbiter.
 func checkArbiter(ctx context.Context, s *node.Settings) error {
 	if s.Arbiter() == nil || startedByNode() {
 		return nil
@@ -35,7 +35,7 @@ func checkArbiter(ctx context.Context, s *node.Settings) error {
 	case owns(s.Data):
 		return tryArbiter(ctx, s.Arbiter(), cluster)
 	}
-	return nil
+	return errors.New("not tried, because systemd describes no port67.service and this user has no data folder")
 }
 
 // tryArbiter reads the value of a cluster and writes it again, as a running node does every minute.
