@@ -107,22 +107,28 @@ func (g *guest) playNodeOnShare(server fileServer, module, line string) {
 	g.types("systemctl stop port67 mnt-port67-share.automount; rm -r /var/lib/port67")
 }
 
-// playPairOnShare cuts the line between two nodes whose arbiter is on NFS.
+// playPairOnShare follows the set-up of two-machines.md with NFS, and then cuts the line between the nodes.
 func playPairOnShare(first, second *guest) {
 	const values = "sleep 2; ls /mnt/port67/share/arbiter | grep $(cat /var/lib/port67/cluster-id).value"
-	second.types("modprobe nfsv4")
-	first.automounts(nfsLine)
-	second.automounts(nfsLine)
+	nodes := []*guest{first, second}
+	for _, g := range nodes {
+		g.types("modprobe nfsv4; sed -i /^arbiter/d /etc/port67/node.yaml; rm /etc/fstab")
+	}
 	first.types("port67d init; systemctl start port67")
 	second.types(first.sees("dhcpctl cluster token", `port67d join .*`) + "; systemctl start port67")
-	second.sees(values, `value\.\w+`)
-	first.sees("dhcpctl cluster token", `port67d join`) // Both nodes have the ticket before this entry.
+	first.sees("dhcpctl cluster upgrade wait", `next node`)
+	for _, block := range []string{"/etc/fstab", "arbiter: {folder"} {
+		for _, g := range nodes {
+			g.types("set -e\n" + operator{rig: &rig{t: g.t}, systemd: "guest"}.blockOf("two-machines.md", block))
+		}
+	}
+	second.sees("dhcpctl status", survives)
 	second.types("ip route add blackhole " + first.addr)
 	bid := first.sees(values, `value\.\w+-\S+`)
 	winner, loser := first, second
 	if !strings.HasSuffix(bid, strings.TrimSpace(first.types("cat /var/lib/port67/node-id"))) {
 		winner, loser = second, first
 	}
-	winner.sees("dhcpctl cluster token", `port67d join`)
-	loser.sees("sleep 2; cat /var/log/port67.log", `the other node has won`)
+	winner.sees("dhcpctl status", `took over automatically at`)
+	loser.sees("dhcpctl status", `has won the automatic take-over`)
 }
