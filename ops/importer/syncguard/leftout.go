@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 
 	"port67/ops/importer"
 	"port67/ops/importer/kea"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // This file judges the hosts that an import leaves out. They are remembered one by one, so that one accepted
@@ -29,6 +31,7 @@ const (
 type leftOutHost struct {
 	*importer.Host
 	whole   bool              // the host has no reservation at all
+	missing []string          // the addresses of the host that no reservation has
 	reasons []*importer.Entry // empty if an enclosing element was omitted
 }
 
@@ -85,14 +88,15 @@ func findLeftOut(report *importer.Report, made *config.Config) (out []leftOutHos
 			reserved[p] = true
 		}
 	})
-	isMissing := func(text string) bool { return !reserved[parseUnit(text)] }
+	isReserved := func(text string) bool { return reserved[parseUnit(text)] }
 	for i := range report.Hosts {
 		h := leftOutHost{Host: &report.Hosts[i], whole: report.Lost(&report.Hosts[i])}
 		for _, at := range append([]importer.Place{h.Place}, h.Parts...) {
 			at.Element = ""
 			h.reasons = append(h.reasons, omitted[at]...)
 		}
-		if h.whole || len(h.reasons) > 0 && slices.ContainsFunc(h.Addresses, isMissing) {
+		h.missing = slices.DeleteFunc(slices.Clone(h.Addresses), isReserved)
+		if h.whole || len(h.reasons) > 0 && len(h.missing) > 0 {
 			out = append(out, h)
 		}
 	}
@@ -159,11 +163,12 @@ func (r *Run) newlyLeftOut() (out []*leftOutHost) {
 	return out
 }
 
-// ofLostHosts returns a refusal for each lost reservation whose host is still in the files, but is left out.
+// ofLostHosts returns a refusal for each host that is still in the files, but is left out, and whose
+// reservation is lost or goes to another host.
 // A host whose card was cleared is meant to lose its reservation.
 func (r *Run) ofLostHosts(lost []*config.Reservation, now, next *config.Config) (out []Refusal) {
 	candidates := r.newlyLeftOut()
-	if len(lost) == 0 || len(candidates) == 0 {
+	if len(candidates) == 0 {
 		return nil
 	}
 	before := holdings(now)
@@ -175,20 +180,24 @@ func (r *Run) ofLostHosts(lost []*config.Reservation, now, next *config.Config) 
 		if !slices.ContainsFunc(old.Names(), func(name string) bool { return after[name] < before[name] }) {
 			continue // The host has only moved.
 		}
-		for _, id := range slices.Concat(old.Hardware, old.ClientID, old.DUID, old.CircuitID, old.RemoteID) {
-			identifiers[string(id)] = true
+		for _, id := range identifiersOf(old) {
+			identifiers[cardOf(id)] = true
 		}
 		for _, p := range unitsOf(old) {
 			units[p] = true
 		}
 		names[old.Hostname] = old.Hostname != ""
 	}
+	served := byCard(now)
+	planned := byCard(next)
 	for _, h := range candidates {
 		sameCard := slices.ContainsFunc(kea.IdentifiersOf(h.Host), func(id []byte) bool {
-			return identifiers[string(id)]
+			return identifiers[cardOf(id)]
 		})
 		sameAddress := slices.ContainsFunc(h.Addresses, func(text string) bool { return units[parseUnit(text)] })
 		switch {
+		case h.isDisplaced(served, planned):
+			out = append(out, h.describe(Omission, "would lose its reservation"))
 		case !sameCard && (!h.whole || !sameAddress && !names[h.Name]):
 		case len(h.Identifiers) == 0:
 			if h.hasRemedy() {
@@ -199,6 +208,59 @@ func (r *Run) ofLostHosts(lost []*config.Reservation, now, next *config.Config) 
 		}
 	}
 	return out
+}
+
+// isDisplaced reports whether h is the host of a served reservation, and its card would get other values.
+// Both maps are results of byCard.
+func (h *leftOutHost) isDisplaced(served, planned map[string][]*config.Reservation) bool {
+	for _, id := range kea.IdentifiersOf(h.Host) {
+		for _, old := range served[cardOf(id)] {
+			isSame := func(r *config.Reservation) bool {
+				return r.Address == old.Address && r.Prefix == old.Prefix && r.Hostname == old.Hostname &&
+					reflect.DeepEqual(r.Settings, old.Settings)
+			}
+			if h.hasRemedy() && h.isSourceOf(old) && !slices.ContainsFunc(planned[cardOf(id)], isSame) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isSourceOf reports whether the part of h that is left out describes a reservation for its card.
+func (h *leftOutHost) isSourceOf(r *config.Reservation) bool {
+	units := unitsOf(r)
+	isOfReservation := func(text string) bool { return slices.Contains(units, parseUnit(text)) }
+	if !h.whole {
+		return slices.ContainsFunc(h.missing, isOfReservation)
+	}
+	return len(units)+len(h.Addresses) == 0 || slices.ContainsFunc(h.Addresses, isOfReservation)
+}
+
+// byCard returns the reservations of c by the results of cardOf, except those that commands have added.
+func byCard(c *config.Config) map[string][]*config.Reservation {
+	out := make(map[string][]*config.Reservation)
+	eachHost(c, func(r *config.Reservation) {
+		if r.Keep {
+			return
+		}
+		for _, id := range identifiersOf(r) {
+			out[cardOf(id)] = append(out[cardOf(id)], r)
+		}
+	})
+	return out
+}
+
+func identifiersOf(r *config.Reservation) [][]byte {
+	return slices.Concat(r.Hardware, r.ClientID, r.DUID, r.CircuitID, r.RemoteID)
+}
+
+// cardOf returns the GUID in the address or the client identifier of an InfiniBand port, or else id itself.
+func cardOf(id []byte) string {
+	if guid, ok := config.ParseGUID(config.FormatHardware(id)); ok {
+		return string(guid)
+	}
+	return cmp.Or(lease.GUIDOf(lease.ClientIDKey(id), ""), string(id))
 }
 
 // holdings returns a number for each identifier, which falls if the identifier loses an address, a prefix, or
