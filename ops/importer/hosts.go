@@ -3,6 +3,7 @@ package importer
 import (
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // Host is a host as the source file declares it, whether or not it was imported.
@@ -45,4 +46,18 @@ func (r *Report) Borrow(site Site, declared []netip.Prefix, addresses []netip.Ad
 	}
 	r.Borrowed = append(r.Borrowed, out...)
 	return out
+}
+
+// ResemblesAddress reports whether a word is more likely meant as an IPv4 address than as a host name.
+func ResemblesAddress(word string) bool {
+	isNumber := func(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
+	labels := strings.Split(strings.TrimRight(word, "."), ".")
+	numbers := 0
+	for _, label := range labels {
+		if isNumber(label) {
+			numbers++
+		}
+	}
+	atEdge := isNumber(labels[0]) || isNumber(labels[len(labels)-1])
+	return atEdge && numbers >= min(2, len(labels)) && strings.Contains(word, ".") && !strings.Contains(word, ":")
 }

@@ -20,6 +20,7 @@ type host struct {
 	only       condition
 	address    netip.Addr
 	addresses6 []string // without their brackets
+	mistyped   string   // a word in place of the IPv4 address, which dnsmasq takes for a name
 	name       string
 	seconds    uint32
 	precedence uint64 // for DHCPv6; lower for later hosts, because dnsmasq uses the last host that matches
@@ -39,10 +40,17 @@ func (t *translator) host(l *line) {
 	if l.key == "ethers" {
 		list = strings.Fields(l.value)
 	}
+	hasAddress := slices.ContainsFunc(list, func(w string) bool {
+		a, _ := netip.ParseAddr(bare(w))
+		return a.Is4()
+	})
 	for _, w := range list {
-		if strings.HasPrefix(w, "[") {
+		switch {
+		case strings.HasPrefix(w, "["):
 			h.addresses6 = append(h.addresses6, strings.Trim(bare(w), "[]"))
-		} else {
+		case !hasAddress && importer.ResemblesAddress(bare(w)):
+			h.mistyped = bare(w)
+		default:
 			h.word(w)
 		}
 	}
@@ -107,7 +115,9 @@ func canonical(mac string) string {
 }
 
 // roams reports whether a host has no address, so that it applies in every subnet.
-func (h *host) roams() bool { return !h.address.IsValid() && len(h.addresses6) == 0 }
+func (h *host) roams() bool {
+	return !h.address.IsValid() && len(h.addresses6) == 0 && h.mistyped == ""
+}
 
 // completeHosts adds what other files say about the hosts. A line of /etc/ethers completes the host with the
 // same address, name or hardware address. A host with only a name gets the address of that name.
@@ -121,7 +131,7 @@ func (t *translator) completeHosts() {
 			case !has:
 			case h.Element != "ethers":
 				known[keys[i]] = h
-			case k != nil && len(h.macs) == 1:
+			case k != nil && len(h.macs) == 1 && h.mistyped == "":
 				k.address, k.name = cmp.Or(h.address, k.address), cmp.Or(h.name, k.name)
 				if !slices.Contains(k.macs, h.macs[0]) {
 					k.macs = append(k.macs[:max(len(k.macs)-1, 0)], h.macs[0])
@@ -141,7 +151,7 @@ func (t *translator) completeHosts() {
 		for _, tag := range h.set {
 			t.hostTags[tag]++
 		}
-		if h.name == "" || h.address.IsValid() || h.only6 {
+		if h.name == "" || h.address.IsValid() || h.only6 || h.mistyped != "" {
 			continue
 		}
 		if a := t.resolve(h.name); a.IsValid() && known[a.String()] == nil {
@@ -183,6 +193,9 @@ func (t *translator) placeHosts() {
 	for _, h := range slices.Backward(t.hosts) {
 		in := t.subnetOf(h.address)
 		switch {
+		case h.mistyped != "" && !h.address.IsValid():
+			t.Lose(importer.Reservation, h.Place, h.mistyped+" is not an IPv4 address", "correct the address")
+			continue
 		case h.only6 || !h.address.IsValid() && len(h.addresses6) > 0:
 			continue // dnsmasq applies the host only on the links of its addresses.
 		case h.address.IsValid() && in == nil:

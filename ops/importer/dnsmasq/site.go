@@ -57,6 +57,8 @@ func (t *translator) listHosts() {
 		host.ByName = len(host.Identifiers) == 0 && h.name != "" && !hasGap[h.Place]
 		if h.address.IsValid() {
 			host.Addresses = append(host.Addresses, h.address.String())
+		} else if h.mistyped != "" {
+			host.Addresses = append(host.Addresses, h.mistyped)
 		}
 		host.Addresses = append(host.Addresses, h.addresses6...)
 		t.Hosts = append(t.Hosts, host)

@@ -49,3 +49,24 @@ func TestLeftOut_ANewHostTakesNoCardOver(t *testing.T) {
 		}
 	}
 }
+
+func TestLeftOut_AMistypedAddressIsNoName(t *testing.T) {
+	const line = "dhcp-host=02:67:00:00:00:01,n,"
+	for _, typo := range []string{
+		"10.67.11", "10.67.0.l", "l0.67.0.11", "10.67.", "10.", "10.67.0.256", "10.67.0.11/16",
+		"10.67.11,[2001:db8:67::1]",
+	} {
+		if got := follow(t, ofDnsmasq, line+"10.67.0.11").run(line+typo, false); !strings.HasPrefix(got,
+			"refused: host n would lose") {
+			t.Errorf("%s in a served host: got %q, want a refusal", typo, got)
+		}
+		if got := follow(t, ofDnsmasq, "").run(line+typo, false); !strings.HasPrefix(got, "unserved") {
+			t.Errorf("%s in a new host: got %q, want unserved", typo, got)
+		}
+	}
+	for _, name := range []string{"101.example.org", "n.1.2.example.org", "1.2.example.org,10.67.0.11", "set:1.2.3"} {
+		if got := follow(t, ofDnsmasq, "").run(line+name, false); got != "passes" {
+			t.Errorf("%s: got %q, want no failure", name, got)
+		}
+	}
+}
