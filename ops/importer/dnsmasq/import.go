@@ -49,6 +49,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	t.denied6 = slices.Clone(t.denied)
 	t.dhcpv4()
 	both := kea.ForeignConfig{DHCPv4: t.out, DHCPv6: t.dhcpv6(), ServerDUIDs: t.duids}
+	both.Borrowed = t.Borrowed
 	in := kea.TranslateBoth(both, checks...)
 	if in.TooLarge != nil {
 		return nil, in.TooLarge

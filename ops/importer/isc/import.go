@@ -70,6 +70,7 @@ func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
 		report.Add(&t.Report)
 		number(order, file)
 	}
+	said.Borrowed = report.Borrowed
 	in := kea.TranslateBoth(said, checks...)
 	if in.TooLarge != nil {
 		return nil, in.TooLarge

@@ -180,12 +180,15 @@ type ForeignConfig struct {
 	DHCPv4, DHCPv6 *importer.Value
 	// ServerDUIDs holds the DUIDs by which DHCPv6 clients know the server.
 	ServerDUIDs [][]byte
+	// Borrowed holds the subnets that were taken from the site.
+	Borrowed []netip.Prefix
 }
 
 // TranslateBoth is Translate for a server that serves both protocols, or only DHCPv6.
 func TranslateBoth(said ForeignConfig, checks ...Check) *Imported {
 	t := newTranslator()
 	t.classesFirst, t.limited, t.duids = true, true, said.ServerDUIDs
+	t.out.Report.Borrowed = said.Borrowed
 	var of [2]*protocolRoot
 	for i, v := range []*importer.Value{said.DHCPv4, said.DHCPv6} {
 		if v == nil {

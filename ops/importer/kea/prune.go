@@ -27,7 +27,7 @@ func (t *translator) prune() *config.Config {
 		problems := c.Validate()
 		for _, check := range t.checks {
 			if len(problems) == 0 {
-				problems = check(c)
+				problems = check(t.withSiteOptions(c))
 			}
 		}
 		if len(problems) == 0 {
@@ -530,7 +530,7 @@ func (r *remover) toSubnets(from *settings, o guardedOption) bool {
 		if n := s.network; n != nil && (sets(&n.settings) || from == &n.settings) {
 			above = &n.settings
 		}
-		if above == from && s.prefix.Addr().Is4() && !sets(&s.settings) {
+		if above == from && s.prefix.Addr().Is4() && !sets(&s.settings) && !r.t.isBorrowed(s.prefix) {
 			heirs = append(heirs, s)
 		}
 	}

@@ -1,9 +1,13 @@
 package kea
 
 import (
+	"cmp"
+	"encoding/binary"
 	"net/netip"
+	"slices"
 
 	"port67/ops/importer"
+	"port67/storage/config"
 )
 
 // borrowSubnets adds the subnets of the site that global reservations need to obj, the Dhcp4 or Dhcp6 object
@@ -34,6 +38,35 @@ func (t *translator) borrowSubnets(site importer.Site, obj *node, key string) {
 		list := obj.get(key)
 		list.items = append(list.items, nodeOf(v, list))
 	}
+}
+
+func (t *translator) isBorrowed(p netip.Prefix) bool {
+	return slices.Contains(t.out.Report.Borrowed, p)
+}
+
+// withSiteOptions returns a copy of c for the checks, in which the borrowed subnets inherit no mask, router
+// or broadcast address. The site file can set these options, and is checked when it is added.
+func (t *translator) withSiteOptions(c *config.Config) *config.Config {
+	if len(t.out.Report.Borrowed) == 0 {
+		return c
+	}
+	out := *c
+	out.Subnets = slices.Clone(c.Subnets)
+	byCode := func(o config.Option, code uint8) int { return cmp.Compare(o.Code, code) }
+	for i := range out.Subnets {
+		s := &out.Subnets[i]
+		if !s.Prefix.Addr().Is4() || !t.isBorrowed(s.Prefix) {
+			continue
+		}
+		mask := binary.BigEndian.AppendUint32(nil, ^uint32(0)<<(32-s.Prefix.Bits()))
+		last := config.LastAddr(s.Prefix).AsSlice()
+		for _, o := range []config.Option{{Code: 1, Data: mask}, {Code: 3}, {Code: 28, Data: last}} {
+			if at, isSet := slices.BinarySearchFunc(s.Options, o.Code, byCode); !isSet {
+				s.Options = slices.Insert(slices.Clone(s.Options), at, o)
+			}
+		}
+	}
+	return &out
 }
 
 // listHosts adds the reservations in n to the report.

@@ -1,8 +1,15 @@
 package syncguard
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
+
+	"port67/ops/importer"
+	"port67/ops/importer/dnsmasq"
+	"port67/ops/importer/isc"
+	"port67/ops/importer/kea"
+	"port67/storage/config"
 )
 
 func TestLeftOut_ANewHostTakesNoCardOver(t *testing.T) {
@@ -67,6 +74,40 @@ func TestLeftOut_AMistypedAddressIsNoName(t *testing.T) {
 	for _, name := range []string{"101.example.org", "n.1.2.example.org", "1.2.example.org,10.67.0.11", "set:1.2.3"} {
 		if got := follow(t, ofDnsmasq, "").run(line+name, false); got != "passes" {
 			t.Errorf("%s: got %q, want no failure", name, got)
+		}
+	}
+}
+
+// The site file can override the global options in its subnets, so they contradict nothing yet.
+func TestSite_GlobalOptionsStay(t *testing.T) {
+	site := importer.Site{Subnets: []netip.Prefix{netip.MustParsePrefix("10.80.0.0/24")}}
+	check := (*config.Config).Contradictions
+	for name, convert := range map[string]func() (*kea.Imported, error){
+		"dhcpd": func() (*kea.Imported, error) {
+			text := `option routers 10.67.0.1; option subnet-mask 255.255.0.0; option broadcast-address 10.67.255.255;
+				subnet 10.67.0.0 netmask 255.255.0.0 {}` + host(1, "10.80.0.5", "")
+			return isc.ImportFrom(isc.Sources{Files: oneFile(text), Site: site}, check)
+		},
+		"dnsmasq": func() (*kea.Imported, error) {
+			const text = "dhcp-range=10.67.1.0,10.67.1.99,255.255.0.0\ndhcp-option=3,10.67.0.1\n" +
+				"dhcp-option=6,10.67.0.1\n" +
+				"dhcp-host=02:67:00:00:00:01,10.80.0.5"
+			return dnsmasq.Import("main", []byte(text), dnsmasq.Sources{Open: openCopy, Site: site}, check)
+		},
+		"Kea": func() (*kea.Imported, error) {
+			const text = `{"Dhcp4": {"reservations-global": true, "subnet4": [{"id": 1, "subnet": "10.67.0.0/16"}],
+				"option-data": [{"name": "routers", "data": "10.67.0.1"}],
+				"reservations": [{"hw-address": "02:67:00:00:00:01", "ip-address": "10.80.0.5"}]}}`
+			return kea.ImportFrom(kea.Sources{Files: oneFile(text), Site: site}, check)
+		},
+	} {
+		in, err := convert()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if in.Report.Count(importer.Omitted) > 0 || len(in.Config.Options) == 0 {
+			t.Errorf("%s: got the global options %v and %s, want all options", name, in.Config.Options,
+				in.Report.Text(importer.Omitted))
 		}
 	}
 }
