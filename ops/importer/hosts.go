@@ -33,6 +33,15 @@ type Site struct {
 	Subnets []netip.Prefix
 }
 
+// ForStray returns the remedy for an address outside all subnets. inFile says how to add a subnet to the old
+// server's file.
+func (s Site) ForStray(inFile string) string {
+	if s.InPlace {
+		inFile += ", or declare the subnet in the site file"
+	}
+	return inFile + ", or correct the address"
+}
+
 // Borrow returns the subnets of the site that hosts need for their addresses, and records them in r. The
 // importer adds them as subnets without ranges. A subnet that overlaps a declared subnet is not borrowed.
 func (r *Report) Borrow(site Site, declared []netip.Prefix, addresses []netip.Addr) (out []netip.Prefix) {

@@ -199,9 +199,7 @@ func (t *translator) placeHosts() {
 		case h.only6 || !h.address.IsValid() && len(h.addresses6) > 0:
 			continue // dnsmasq applies the host only on the links of its addresses.
 		case h.address.IsValid() && in == nil:
-			t.Lose(importer.Reservation, h.Place,
-				"the range for "+h.address.String()+" is missing or was not imported",
-				"add a range, for example dhcp-range="+h.address.String()+",static")
+			t.loseStray(h.Place, h.address.String(), h.address)
 			continue
 		case len(h.only) > 0:
 			t.Lose(importer.Reservation, h.Place, "the host applies only to clients with a tag",
@@ -225,6 +223,12 @@ func (t *translator) placeHosts() {
 		}
 		t.keep(in, h)
 	}
+}
+
+// loseStray reports the address of a host that is outside all ranges. A static range at start would cover it.
+func (t *translator) loseStray(at importer.Place, address string, start netip.Addr) {
+	t.Lose(importer.Reservation, at, "the range for "+address+" is missing or was not imported",
+		t.from.Site.ForStray("add a range, for example dhcp-range="+start.String()+",static"))
 }
 
 // claim removes the identifiers of a host that a later host has taken on the same link or on all links, and

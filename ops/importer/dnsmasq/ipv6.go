@@ -301,9 +301,26 @@ func (t *translator) host6(h *host, g *tags6) {
 			reserved[p.subnet] = true
 		}
 		if len(places) == 0 {
-			t.Lose(importer.Reservation, at, "the range for the address is missing or was not imported",
-				"add a range with whole addresses, for example dhcp-range=2001:db8:67::,static")
+			t.loseStray6(at, text)
 		}
+	}
+}
+
+// loseStray6 reports an IPv6 address of a host that has no place.
+func (t *translator) loseStray6(at importer.Place, text string) {
+	p, _ := netip.ParsePrefix(text)
+	a, ok := address6(text)
+	if !ok {
+		a = p.Addr()
+	}
+	switch link := netip.PrefixFrom(a, 64).Masked().Addr(); {
+	case !a.Is6():
+		t.Lose(importer.Reservation, at, text+" is not an IPv6 address", "correct the address")
+	case link.IsUnspecified():
+		t.Lose(importer.Reservation, at, "the range for "+text+" is missing or was not imported",
+			"add a range with whole addresses, or write the whole address of the host")
+	default:
+		t.loseStray(at, text, link)
 	}
 }
 

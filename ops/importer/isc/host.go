@@ -2,6 +2,7 @@ package isc
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"net/netip"
 	"slices"
@@ -53,7 +54,7 @@ func (t *translator) reserve(outside times) {
 			switch {
 			case n == nil:
 				t.setAside(k, a.String()+" is not in any subnet of the file",
-					"declare the subnet, or correct the address")
+					t.site.ForStray("declare the subnet"))
 			case slices.Contains(links, n.link()):
 				t.Say(k.Place, importer.Changed, a.String()+
 					" was omitted: if a host has several addresses on one network, dhcpd assigns only the first", "")
@@ -173,9 +174,20 @@ func (t *translator) knownElsewhere(links []*scope) bool {
 func (t *translator) reportUnresolved(k *statement) {
 	for _, w := range k.value() {
 		if _, err := t.addresses(w.text); err != nil && !w.is(",") {
-			t.SayFor(concernOf(err), k.Place, importer.Omitted, err.Error(), lookUp)
+			t.SayFor(concernOf(err), k.Place, importer.Omitted, err.Error(), forUnresolved(w.text, err))
 		}
 	}
+}
+
+// forUnresolved returns the remedy for a word that gives no address.
+func forUnresolved(text string, err error) string {
+	switch {
+	case importer.ResemblesAddress(text), strings.Contains(text, ":"), strings.Trim(text, "0123456789./") == "":
+		return "correct the address"
+	case errors.Is(err, errName):
+		return lookUp
+	}
+	return "correct the name, or replace it with an address"
 }
 
 // identity returns a reservation that contains only the host's identifiers.

@@ -44,6 +44,8 @@ type Imported struct {
 	// TooLarge names the limit that the result of Translate exceeds, or is nil. Config is then empty, because a
 	// part of a site is no usable result. Import returns this error instead.
 	TooLarge error
+
+	site importer.Site
 }
 
 // Import reads a Kea configuration (JSON with comments and includes) and returns ours. Unknown elements are
@@ -85,6 +87,7 @@ func ImportFrom(from Sources, checks ...Check) (*Imported, error) {
 // translate builds the draft.
 func translate(from Sources) (*translator, error) {
 	t := newTranslator()
+	t.out.site = from.Site
 	for _, f := range from.ServerDUIDs {
 		duid, err := serverDUID(f)
 		if err != nil {

@@ -117,6 +117,8 @@ func (t *translator) identify(r *reservation, key string, by config.Identifier, 
 ) (why, todo string) {
 	octets, err := parseOctets(text)
 	switch {
+	case err != nil && by == config.ByHardware:
+		return "the hardware address " + err.Error(), "correct the card"
 	case err != nil:
 		return key + ": " + err.Error(), "correct the value"
 	case !slices.Contains(t.draft.lookedFor, key):
@@ -139,7 +141,8 @@ func (t *translator) identify(r *reservation, key string, by config.Identifier, 
 	case by == config.ByHardware:
 		card, ok := cardIn(octets)
 		if !ok {
-			return "hw-address is not an Ethernet address", "reserve by client-id"
+			return fmt.Sprintf("the hardware address has %d octets, but an Ethernet address has 6", len(octets)),
+				"correct the card, or reserve by client-id"
 		}
 		r.hardware = append(r.hardware, card)
 	case by == config.ByClientID:
@@ -284,8 +287,12 @@ func (t *translator) globalReservations() {
 			continue
 		}
 		if r.address.IsValid() && !slices.ContainsFunc(around(r.address), counts) {
+			todo := t.out.site.ForStray("declare the subnet")
+			if len(around(r.address)) > 0 {
+				todo = "set reservations-global in its subnet, or correct the address"
+			}
 			t.omit(cmp.Or(n.get("ip-address"), n.get("ip-addresses")),
-				r.address.String()+" is not in any subnet where global reservations apply", "")
+				r.address.String()+" is not in any subnet where global reservations apply", todo)
 			r.address = netip.Addr{}
 		}
 		d.reservations = append(d.reservations, r)

@@ -2,7 +2,6 @@ package syncguard
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/netip"
 	"reflect"
@@ -51,6 +50,20 @@ func (h *leftOutHost) hasRemedy() bool {
 	})
 }
 
+// asLoss returns the refusal for a served host.
+func (h *leftOutHost) asLoss() Refusal {
+	return h.describe(Omission, "host "+h.label()+" would lose its reservation")
+}
+
+// asLeftOut returns a refusal that names the host, and its missing address if a part of the host is served.
+func (h *leftOutHost) asLeftOut() Refusal {
+	fate := "host " + h.label() + " is left out"
+	if !h.whole {
+		fate = "the address " + h.missing[0] + " of " + fate
+	}
+	return h.describe(LeftOut, fate)
+}
+
 // describe returns a refusal that says what happens to the host, and why.
 func (h *leftOutHost) describe(guard Guard, fate string) Refusal {
 	cause := &importer.Entry{File: h.File, Line: h.Line, Why: "an element that it depends on is not imported"}
@@ -63,7 +76,7 @@ func (h *leftOutHost) describe(guard Guard, fate string) Refusal {
 		Guard:  guard,
 		File:   cause.File,
 		Line:   cause.Line,
-		Text:   fmt.Sprintf("host %s %s: %s", h.label(), fate, cause.Why),
+		Text:   fate + ": " + cause.Why,
 		Remedy: cmp.Or(cause.Todo, "correct the file") + ", " + orAccept,
 	}
 }
@@ -147,7 +160,7 @@ func (r *Run) recordLeftOut() {
 func (r *Run) Unserved() (out []Refusal) {
 	for i := range r.leftOut {
 		if h := &r.leftOut[i]; r.After.LeftOut[h.key()] == pending {
-			out = append(out, h.describe(LeftOut, "is left out"))
+			out = append(out, h.asLeftOut())
 		}
 	}
 	return out
@@ -197,14 +210,14 @@ func (r *Run) ofLostHosts(lost []*config.Reservation, now, next *config.Config) 
 		sameAddress := slices.ContainsFunc(h.Addresses, func(text string) bool { return units[parseUnit(text)] })
 		switch {
 		case h.isDisplaced(served, planned):
-			out = append(out, h.describe(Omission, "would lose its reservation"))
+			out = append(out, h.asLoss())
 		case !sameCard && (!h.whole || !sameAddress && !names[h.Name]):
 		case len(h.Identifiers) == 0:
 			if h.hasRemedy() {
 				r.After.LeftOut[h.key()] = accepted
 			}
 		default:
-			out = append(out, h.describe(Omission, "would lose its reservation"))
+			out = append(out, h.asLoss())
 		}
 	}
 	return out

@@ -105,7 +105,7 @@ func (r *Run) Warnings() []Refusal {
 	out := r.refusals(r.isMoreFrequent)
 	for _, h := range r.newlyLeftOut() {
 		if r.After.LeftOut[h.key()] == harmless {
-			out = append(out, h.describe(LeftOut, "is left out"))
+			out = append(out, h.asLeftOut())
 		}
 	}
 	return out

@@ -78,6 +78,36 @@ func TestLeftOut_AMistypedAddressIsNoName(t *testing.T) {
 	}
 }
 
+func TestLeftOut_TheAdviceFitsTheMistake(t *testing.T) {
+	const line, inSite = "dhcp-host=02:67:00:00:00:01,n,", "declare the subnet in the site file, or correct the address"
+	for _, c := range []struct {
+		of          generator
+		hosts, want string
+	}{
+		{ofDnsmasq, line + "[2001:db8:76::4]", "2001:db8:76::4 is missing or was not imported: add a range, " +
+			"for example dhcp-range=2001:db8:76::,static, or " + inSite},
+		{ofDnsmasq, line + "[2001:db8:76:4]", "is not an IPv6 address: correct the address"},
+		{ofDnsmasq, line + "10.76.0.4", inSite},
+		{ofISC, host(1, "10.76.0.4", ""), inSite},
+		{ofKea, `{"hw-address": "02:67:00:00:00:01", "ip-address": "10.76.0.4"}`, inSite},
+		{ofISC, "host n { hardware ethernet 02:67:00:00:01; }", "has 5 octets, but an Ethernet address has 6: correct the card"},
+		{ofISC, host(1, "10.67.0.256", ""), "is not an IPv4 address: correct the address"},
+		{ofISC, host(1, "10.67.0.l", ""), "correct the address"},
+		{ofISC, host(1, "n.example.org", ""), "add --resolve"},
+		{ofISC, host(1, "10.67.0.4, 10.76.0.4", ""), "the address 10.76.0.4 of host c1 is left out"},
+	} {
+		in, err := c.of(c.hosts, importer.Site{InPlace: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := Run{Before: &State{}}
+		r.Begin(&in.Report, in.Config, nil)
+		if got := r.Unserved(); len(got) != 1 || !strings.Contains(got[0].String(), c.want) {
+			t.Errorf("%s: got %v, want %q", c.hosts, got, c.want)
+		}
+	}
+}
+
 // The site file can override the global options in its subnets, so they contradict nothing yet.
 func TestSite_GlobalOptionsStay(t *testing.T) {
 	site := importer.Site{Subnets: []netip.Prefix{netip.MustParsePrefix("10.80.0.0/24")}}
