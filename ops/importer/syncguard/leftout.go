@@ -134,15 +134,13 @@ func parseUnit(text string) netip.Prefix {
 // recordLeftOut writes the hosts that are left out into the next state. An accepted host that has gone counts
 // as lost, so that a half-written file cannot undo the acceptance.
 func (r *Run) recordLeftOut() {
-	// Release 1.1.0 has stored only the number of such hosts.
-	sameAsCounted := r.Before.LeftOut == nil && r.Before.stored != nil && r.After.Lost <= r.Before.Lost
 	r.After.LeftOut = make(map[string]Standing)
 	for i := range r.leftOut {
 		h := &r.leftOut[i]
 		switch key := h.key(); {
 		case !h.hasRemedy():
 			r.After.LeftOut[key] = harmless
-		case r.Accept, sameAsCounted, r.Before.LeftOut[key] == accepted:
+		case r.Accept, r.acceptsByCount(), r.Before.LeftOut[key] == accepted:
 			r.After.LeftOut[key] = accepted
 		default:
 			r.After.LeftOut[key] = pending
@@ -153,6 +151,12 @@ func (r *Run) recordLeftOut() {
 			r.Lost = append(r.Lost, strings.TrimSpace(key))
 		}
 	}
+}
+
+// acceptsByCount reports whether the last run was one of release 1.1.0, which has stored only the number of
+// the hosts that are left out, and that number has not grown.
+func (r *Run) acceptsByCount() bool {
+	return r.Before.LeftOut == nil && r.Before.stored != nil && r.After.Lost <= r.Before.Lost
 }
 
 // Unserved returns the hosts that are left out for a reason that has a remedy, unless a person has accepted

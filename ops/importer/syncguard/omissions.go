@@ -104,8 +104,13 @@ func (r *Run) refusals(is func(Loss) bool) (out []Refusal) {
 func (r *Run) Warnings() []Refusal {
 	out := r.refusals(r.isMoreFrequent)
 	for _, h := range r.newlyLeftOut() {
+		warning := h.asLeftOut()
 		if r.After.LeftOut[h.key()] == harmless {
-			out = append(out, h.asLeftOut())
+			out = append(out, warning)
+		} else if r.acceptsByCount() {
+			warning.Text += " (it counts as accepted, because the previous release has stored only the number of " +
+				"such hosts)"
+			out = append(out, warning)
 		}
 	}
 	return out

@@ -108,6 +108,23 @@ func TestLeftOut_TheAdviceFitsTheMistake(t *testing.T) {
 	}
 }
 
+func TestLeftOut_AHostThatACountAcceptsIsNamedOnce(t *testing.T) {
+	in, err := ofISC(host(1, "10.76.0.4", ""), importer.Site{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := Run{Before: &State{Lost: 1, stored: []byte("{}")}}
+	r.Begin(&in.Report, in.Config, nil)
+	if got := r.Warnings(); len(got) != 1 || !strings.Contains(got[0].Text, "host c1 is left out") {
+		t.Errorf("got the warnings %v, want one about c1", got)
+	}
+	r.Before = r.After
+	r.Begin(&in.Report, in.Config, nil)
+	if got := r.Warnings(); len(got) > 0 {
+		t.Errorf("got the warnings %v in the next run, want none", got)
+	}
+}
+
 // The site file can override the global options in its subnets, so they contradict nothing yet.
 func TestSite_GlobalOptionsStay(t *testing.T) {
 	site := importer.Site{Subnets: []netip.Prefix{netip.MustParsePrefix("10.80.0.0/24")}}
