@@ -137,3 +137,18 @@ func TestSet_Rewritten(t *testing.T) {
 		s.Reset()
 	}
 }
+
+func TestSet_OpensAnIncludeOncePerReading(t *testing.T) {
+	name := write(t, filepath.Join(t.TempDir(), "common"), "first")
+	var s Set
+	for _, want := range []string{"first", "first"} {
+		if got, err := s.Include(name); string(got) != want {
+			t.Errorf("got %q, %v, want %q", got, err, want)
+		}
+		write(t, name, "second")
+	}
+	s.Reset()
+	if got, err := s.Include(name); string(got) != "second" {
+		t.Errorf("got %q, %v in the next reading, want the new content", got, err)
+	}
+}

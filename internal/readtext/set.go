@@ -36,6 +36,7 @@ type reading struct {
 
 	named []*Reader              // the regular files that the user has named, still open
 	found map[string]fs.FileInfo // the included files and folders, from before they were read
+	texts map[string][]byte      // the content of each included file, so that a repeated include opens no file
 }
 
 // Named returns the content of a file that the user has named. A pipe gives the same content each time.
@@ -72,7 +73,8 @@ func (s *Set) readNamed(name string, limit Limit) ([]byte, error) {
 }
 
 // Include returns the content of a file that a configuration names, or that is in a folder. It refuses
-// devices and pipes, except the streams of this process, such as /dev/stdin.
+// devices and pipes, except the streams of this process, such as /dev/stdin. The caller must not change the
+// content.
 func (s *Set) Include(name string) ([]byte, error) {
 	if s.refusal != nil {
 		return nil, s.refusal
@@ -87,10 +89,17 @@ func (s *Set) Include(name string) ([]byte, error) {
 	if err := s.charge(name, b); err != nil {
 		return nil, err
 	}
+	if s.texts == nil {
+		s.texts = make(map[string][]byte)
+	}
+	s.texts[name] = b
 	return b, nil
 }
 
 func (s *Set) readIncluded(name string) ([]byte, error) {
+	if b, known := s.texts[name]; known {
+		return b, nil
+	}
 	if name == "/dev/stdin" || strings.HasPrefix(name, "/dev/fd/") {
 		return s.readNamed(name, Foreign)
 	}
