@@ -194,7 +194,7 @@ func (r *Run) ofLostHosts(lost []*config.Reservation, now, next *config.Config) 
 	units := make(map[netip.Prefix]bool)
 	names := make(map[string]bool)
 	for _, old := range lost {
-		if !slices.ContainsFunc(old.Names(), func(name string) bool { return after[name] < before[name] }) {
+		if !slices.ContainsFunc(old.Names(), func(name string) bool { return after[name].lacks(before[name]) }) {
 			continue // The host has only moved.
 		}
 		for _, id := range identifiersOf(old) {
@@ -280,13 +280,31 @@ func cardOf(id []byte) string {
 	return cmp.Or(lease.GUIDOf(lease.ClientIDKey(id), ""), string(id))
 }
 
-// holdings returns a number for each identifier, which falls if the identifier loses an address, a prefix, or
-// its last reservation.
-func holdings(c *config.Config) map[string]int {
-	out := make(map[string]int)
+// holding counts the reservations of one identifier: whether it has any, and its addresses and prefixes.
+type holding struct{ known, addresses4, addresses6, prefixes int }
+
+// lacks reports whether h has less of any kind than before.
+func (h holding) lacks(before holding) bool {
+	return h.known < before.known || h.addresses4 < before.addresses4 || h.addresses6 < before.addresses6 ||
+		h.prefixes < before.prefixes
+}
+
+// holdings returns the holding of each identifier.
+func holdings(c *config.Config) map[string]holding {
+	out := make(map[string]holding)
 	eachHost(c, func(r *config.Reservation) {
 		for _, name := range r.Names() {
-			out[name] = max(out[name], 1) + len(unitsOf(r))
+			h := out[name]
+			h.known = 1
+			if r.Address.Is4() {
+				h.addresses4++
+			} else if r.Address.Is6() {
+				h.addresses6++
+			}
+			if r.Prefix.IsValid() {
+				h.prefixes++
+			}
+			out[name] = h
 		}
 	})
 	return out
