@@ -55,7 +55,7 @@ func TestCommands_AboutOneNode(t *testing.T) {
 		"source":            "accept list pause resume show sync",
 		"source key":        "delete set",
 		"subnet":            "add delete list show",
-		"sync":              "dnsmasq isc kea",
+		"sync":              "dnsmasq forget isc kea",
 		"user":              "add certificate delete list password update",
 		"user token":        "add list revoke",
 		"zone":              "check list",

@@ -50,7 +50,9 @@ func TestWriteJSON(t *testing.T) {
       "from_backup": false,
       "reservation_name": "",
       "device_name": "",
-      "blocked_address": ""
+      "blocked_address": "",
+      "guid": "",
+      "vendor_class": ""
     },
     {
       "address": "10.67.1.6",
@@ -68,7 +70,9 @@ func TestWriteJSON(t *testing.T) {
       "from_backup": false,
       "reservation_name": "",
       "device_name": "",
-      "blocked_address": ""
+      "blocked_address": "",
+      "guid": "",
+      "vendor_class": ""
     }
   ],
   "next_page_token": ""
