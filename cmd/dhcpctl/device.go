@@ -319,7 +319,8 @@ by state. In JSON and YAML, the default order is always by name.`,
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&req.Search, "search", "", "only devices with this in a name, address, manufacturer or label")
+	f.StringVar(&req.Search, "search", "",
+		"only devices with this in a name, address, manufacturer, label, circuit or vendor class")
 	f.StringVar(&req.Subnet, "subnet", "", "only devices in this subnet")
 	f.StringSliceVar(&states, "state", nil, "only devices in this state: "+deviceStates)
 	f.BoolVar(&reserved, "reserved", false, "only reserved devices; --reserved=false: only the others")

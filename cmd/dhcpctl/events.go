@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,9 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/reservationapi"
+	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 const (
@@ -142,6 +146,9 @@ func printEvents(inv *invocation.Invocation, ctx context.Context, client adminv1
 		err = inv.ShowOne(e, func() error {
 			line := fmt.Sprintf("%s  %-6s  %s", output.Clock(e.GetTime()), enumWord(e.GetKind(), "EVENT_KIND_"),
 				e.GetText())
+			if guid := guidOf(e.GetLease()); !strings.Contains(line, guid) {
+				line += ", GUID " + guid
+			}
 			if class := e.GetLease().GetVendorClass(); class != "" {
 				line += fmt.Sprintf(", vendor class %q", class)
 			}
@@ -153,4 +160,16 @@ func printEvents(inv *invocation.Invocation, ctx context.Context, client adminv1
 		})
 	}
 	return err
+}
+
+// guidOf returns the GUID in the identifier of the client of an event, or "".
+func guidOf(e *adminv1.LeaseEvent) string {
+	hardware, id := reservationapi.IdentifiersOf(e.GetClient(), e.GetHardwareAddress())
+	digits, isDUID := strings.CutPrefix(id, reservationapi.DUIDMark)
+	octets, _ := hex.DecodeString(digits) // The node has written the digits.
+	key := lease.ClientIDKey(octets)
+	if isDUID {
+		key = lease.DUIDKey(octets)
+	}
+	return config.FormatHardware([]byte(lease.GUIDOf(key, hardware)))
 }

@@ -60,7 +60,7 @@ json, except blocked_address.`,
 // files, so a new column goes to the end.
 const leaseColumns = "address status client hardware_address hostname subnet reserved start_time last_time " +
 	"lease_time booked_time reusable_time permanent circuit_id remote_id relay_agent_info duid iaid " +
-	"from_backup end_time reservation_name device_name vendor_class"
+	"from_backup end_time reservation_name device_name vendor_class guid"
 
 // writeLeaseTable writes leases as CSV.
 func writeLeaseTable(w io.Writer, leases []*adminv1.Lease) error {

@@ -127,6 +127,23 @@ func TestMisplaced_LastsUntilTheDeviceHasItsOwn(t *testing.T) {
 	}
 }
 
+func TestMisplaced_SaysThatANodeHasTheAddress(t *testing.T) {
+	for _, kind := range linkKinds()[:2] {
+		l := leaf{rack{newBooter(t, false, "")}, kind}
+		l.reserve(l.of(`hardware: "@21"`, 11))
+		var node storage.Node
+		l.c.Read(func(v storage.View) { node = v.Nodes()[0] })
+		if own := netip.MustParseAddr(l.at(11)); own.Is4() {
+			node.Addresses = []netip.Addr{own}
+		} else {
+			node.Addresses6 = []netip.Addr{own}
+		}
+		l.c.Apply(storage.PutNode{Node: node})
+		l.takes(0x21, "p1", 50)
+		l.alarm(l.at(11) + " is an address of node " + node.Name + ": reserve another")
+	}
+}
+
 func TestMisplaced_NamesTheReservationThatTakesPrecedence(t *testing.T) {
 	for client, name := range map[string]string{"circuit-id: text:v1": "circuit-id 7631", "class: bmc": "class bmc"} {
 		t.Run(client, func(t *testing.T) {

@@ -213,6 +213,10 @@ func (fi *Evaluator) whyMisplaced(conf *config.Compiled, m *misplacement) (reaso
 	if m.Overruling != nil {
 		return "the reservation of " + m.wants() + " does not apply", OverruledAdvice(conf, &m.Misplacement)
 	}
+	if node := fi.nodeAt(m.Reserved); node != "" && m.Bits == 0 {
+		reason = m.wants() + " is an address of node " + node
+		return reason, reason + ": reserve another address for the device that has " + m.has()
+	}
 	if x := fi.Blocked(&m.Block); x != nil {
 		if x.GetRemedy() != "" {
 			remedy = m.wants() + " is booked for " + x.GetHolder() + ": " + x.GetRemedy()
@@ -222,4 +226,16 @@ func (fi *Evaluator) whyMisplaced(conf *config.Compiled, m *misplacement) (reaso
 	return "it could not get its reserved address " + m.wants() + " when it asked",
 		fmt.Sprintf("%s is free now: restart the device that has %s. If it gets another address again, see "+
 			"dhcpctl device %[2]s", m.wants(), m.has())
+}
+
+// nodeAt returns the name of the node that has address a, or "".
+func (fi *Evaluator) nodeAt(a netip.Addr) (name string) {
+	fi.Cluster.Read(func(v storage.View) {
+		for _, n := range v.Nodes() {
+			if !n.Removed && slices.Contains(slices.Concat(n.Addresses, n.Addresses6), a) {
+				name = n.Name
+			}
+		}
+	})
+	return name
 }

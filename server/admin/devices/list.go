@@ -15,7 +15,6 @@ import (
 	"port67/server/admin/api"
 	"port67/server/admin/reservationapi"
 	"port67/server/dhcp/outcome"
-	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -74,7 +73,7 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 	for _, start := range page {
 		r.summarize(start, &d)
 		out := r.describe(&d)
-		out.CircuitId = s.circuitOf(&d)
+		out.CircuitId = d.circuit()
 		resp.Devices = append(resp.Devices, out)
 		for t := range r.chain(start) {
 			if t.kind == reserved {
@@ -89,17 +88,14 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 	return resp, nil
 }
 
-// circuitOf returns the circuit ID of a device, as its lease or else its last message shows it.
-func (s *Service) circuitOf(d *summary) string {
-	var l lease.Lease
-	if d.place.kind == boundLease || d.place.kind == pastLease {
-		s.Cluster.Read(func(v storage.View) { l, _ = v.Lease(d.place.addr) })
+// circuit returns the circuit ID of a device, as its lease or else its last message shows it.
+func (d *summary) circuit() string {
+	info := d.place.relay
+	if info == "" && d.last != nil {
+		info = d.last.RelayInfo
 	}
-	if l.RelayInfo == "" && d.last != nil {
-		l.RelayInfo = d.last.RelayInfo
-	}
-	circuit, _ := lease.RelayIDs(l.RelayInfo)
-	return circuit
+	circuit, _ := lease.RelayOption(info, lease.SubOptionCircuitID)
+	return lease.OctetsText(circuit)
 }
 
 // markBlocked sets the field blocked of devices, which owners has by their reserved addresses.
@@ -186,6 +182,9 @@ func (f *deviceFilter) hasText(r *roster, d *summary) bool {
 		if t.vendor != 0 && text.In(r.vendors[t.vendor]) {
 			return true
 		}
+	}
+	if circuit := d.circuit(); circuit != "" && text.In(circuit) {
+		return true
 	}
 	for card := range r.cards(d) {
 		if f.hardware && text.In(config.FormatHardware([]byte(card))) {

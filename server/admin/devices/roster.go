@@ -58,6 +58,7 @@ type roster struct {
 type trace struct {
 	addr     netip.Addr
 	id, name string // id is the value of the first identifier
+	relay    string // the relay agent information of a lease
 	seen     int64  // in seconds since 1970
 	first    int32  // a trace that is nearer to the start of the chain, or this trace at the start
 	next     int32  // 0 at the end of the chain
@@ -192,6 +193,7 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 		batch := <-empty
 		for l := range leases {
 			t := trace{addr: l.Addr, bits: l.Bits, id: l.CHAddr, name: l.Hostname, seen: epoch + int64(l.Last)}
+			t.relay = l.RelayInfo
 			if l.Last < dated {
 				t.seen = dates.Wall(l.Last)
 			}

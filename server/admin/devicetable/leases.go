@@ -2,6 +2,7 @@ package devicetable
 
 import (
 	"cmp"
+	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/reservationapi"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // A list of leases, as dhcpctl and the console write it, describes more than its reservations: a device may
@@ -99,7 +101,7 @@ func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 	if l.hardware != "" {
 		l.clientID = ""
 	}
-	l.leaseHolder = leaseHolder{cell("subnet"), l.hardware + l.clientID, strings.Contains(l.unit, "/")}
+	l.leaseHolder = leaseHolder{cell("subnet"), l.describeDevice(), strings.Contains(l.unit, "/")}
 	if l.subnet == "" || l.device == "" { // Nothing shows that another row is about the same device and link.
 		l.device = l.unit
 	}
@@ -107,6 +109,14 @@ func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 	yes, err := truthOf(cell("reserved"))
 	l.reserved = (yes || err != nil) && r.opt.Reserved != nil && r.opt.Reserved(l.unit)
 	return l
+}
+
+// describeDevice returns a text that is the same for all rows of a device. The firmware and the system of an
+// InfiniBand port build different client identifiers from its GUID.
+func (l *leaseRow) describeDevice() string {
+	id, _ := hex.DecodeString(l.clientID) // A DUID has a prefix, and gives no octets.
+	guid := lease.GUIDOf(lease.ClientIDKey(id), "")
+	return cmp.Or(l.hardware, config.FormatHardware([]byte(guid)), l.clientID)
 }
 
 // isGranted reports whether the client has or had the address.

@@ -18,6 +18,26 @@ const leaseTable = `address,status,client,hardware_address,hostname,subnet,reser
 2001:db8:200::/56,bound,duid:00045678/pd:1,,,2001:db8::/64,false,2027-01-05T10:00:00Z,,00045678,
 `
 
+// The firmware and the system of a port send different identifiers, but a reservation matches both.
+func TestRead_APortWithTwoLeases(t *testing.T) {
+	const text = `address,status,client,hardware_address,subnet,last_time
+10.0.0.10,bound,id:ff000000000002000002c900b83fd203004a68aa,,10.0.0.0/24,2027-01-05T10:00:00Z
+10.0.0.11,bound,id:20b83fd203004a68aa,,10.0.0.0/24,2027-01-05T10:02:00Z
+10.0.0.12,bound,id:20b83fd203004a68ab,,10.0.0.0/24,2027-01-05T10:02:00Z
+`
+	table, err := Read([]byte(text), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, row := range table.Rows {
+		got = append(got, row.Reservation.GetAddress())
+	}
+	if want := []string{"10.0.0.11", "10.0.0.12"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestRead_ListOfLeases(t *testing.T) {
 	saved := strings.NewReplacer(",", ";", "\n", "\r\n", "false", "FALSCH", "true", "WAHR", ",000", ";")
 	want := []string{

@@ -401,6 +401,9 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 		}
 	}
 	if hw, ok := api.ParseHardware(textfile.Trim(key)); ok {
+		if reservation.IsGUID(hw) { // Many identifiers can contain a GUID.
+			return b.All(0)
+		}
 		return slices.Values(b.Having(reservation.CardIdentity(hw)))
 	}
 	switch kind, said, _ := strings.Cut(configfile.TrimValue(key), ":"); kind { // Match has checked the value.

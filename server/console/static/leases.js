@@ -55,7 +55,7 @@ const columns = [
 const endOf = (l) => (l.end_time ? ago(l.end_time) : l.permanent ? "never" : el("span.faint", {}, "–"));
 
 const csv = ["address", "status", "hostname", "reservation_name", "hardware_address", "client", "subnet", "circuit_id", "remote_id", "reserved", "start_time",
-  "last_time", "end_time", "booked_time", "permanent", "vendor_class"];
+  "last_time", "end_time", "booked_time", "permanent", "vendor_class", "guid"];
 
 /** listTable lists the leases that match a search. The node sorts and counts them. look repeats the search, and sorted is called with each new value of order_by. */
 async function listTable({ order_by: order, ...wanted }, look, sorted) {

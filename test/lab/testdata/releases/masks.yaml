@@ -39,10 +39,10 @@
   optional: true
 
 # Lists
-- why: The export of leases has the further column vendor_class.
+- why: The export of leases has the further columns vendor_class and guid.
   question: '^sh dhcpctl export csv'
   path: '^/out'
-  part: '(?m)(,vendor_class|,*)\r?$'
+  part: '(?m)(,vendor_class,guid|,*)\r?$'
 - why: The table of reservations shows a printable place as text.
   question: '^dhcpctl reservation list'
   path: '/CLIENT$'
