@@ -68,5 +68,6 @@ func ResemblesAddress(word string) bool {
 		}
 	}
 	atEdge := isNumber(labels[0]) || isNumber(labels[len(labels)-1])
-	return atEdge && numbers >= min(2, len(labels)) && strings.Contains(word, ".") && !strings.Contains(word, ":")
+	isDotted := strings.Contains(word, ".") && !strings.Contains(word, ":")
+	return isDotted && atEdge && numbers >= min(2, len(labels))
 }
