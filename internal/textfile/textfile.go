@@ -74,6 +74,9 @@ func Lenient(file []byte) (string, error) {
 	if err := checkMark(file); err != nil {
 		return "", err
 	}
+	if len(file) == 0 || file[0] < utf8.RuneSelf { // There is no byte-order mark.
+		return unixLines(string(file)), nil
+	}
 	var b strings.Builder
 	b.Grow(len(file))
 	_, _ = io.Copy(&b, decoded(bytes.NewReader(file))) // Bytes in memory can always be read.
