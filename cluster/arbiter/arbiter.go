@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"port67/storage/membership"
@@ -50,6 +51,8 @@ type Client struct {
 	arbiter Arbiter
 	cluster string
 	running chan struct{} // holds one element during a call
+	// acceptsAll is true from a swap that should have been refused until one that is refused.
+	acceptsAll atomic.Bool
 }
 
 // NewClient returns the client of the cluster with that ID.
@@ -57,8 +60,16 @@ func NewClient(a Arbiter, cluster string) *Client {
 	return &Client{arbiter: a, cluster: cluster, running: make(chan struct{}, 1)}
 }
 
-// Swap is Arbiter.Swap with a time limit.
+// Swap is Arbiter.Swap with a time limit. It fails while Read finds that the arbiter accepts every swap,
+// because such an arbiter would let both nodes win.
 func (c *Client) Swap(ctx context.Context, from, to string) (stored string, err error) {
+	if c.acceptsAll.Load() {
+		return "", errAcceptsAll
+	}
+	return c.call(ctx, from, to)
+}
+
+func (c *Client) call(ctx context.Context, from, to string) (stored string, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, callMax, fmt.Errorf("no answer within %v", callMax))
 	defer cancel()
 	select {
@@ -92,11 +103,14 @@ var errAcceptsAll = errors.New("it has replaced a value that it did not hold")
 // Read returns the stored value. It asks for a swap from a value that was never stored.
 func (c *Client) Read(ctx context.Context) (stored string, err error) {
 	to := NewTicket()
-	stored, err = c.Swap(ctx, NewTicket(), to)
-	if err == nil && stored == to {
+	if stored, err = c.call(ctx, NewTicket(), to); err != nil {
+		return "", err
+	}
+	c.acceptsAll.Store(stored == to)
+	if stored == to {
 		return "", errAcceptsAll
 	}
-	return stored, err
+	return stored, nil
 }
 
 // Check reads the stored value, and writes it again. The fault is 0 unless there is an error.

@@ -24,6 +24,9 @@ const (
 	readOnly = "read-only"
 	flaky    = "flaky" // half of the calls have one of the passing faults
 
+	// careless answers that every swap has succeeded. It is not drawn, because it is safe only after a check.
+	careless = "careless"
+
 	// These faults pass with the next swap that would change the value.
 	lostRequest  = "lost-request"
 	lostReply    = "lost-reply"
@@ -80,7 +83,7 @@ func (a *arbiter) step(args []string) error {
 		d, err := time.ParseDuration(strings.Join(args[1:], " "))
 		time.AfterFunc(d, a.repair)
 		return err
-	case args[0] != works && !slices.Contains(slices.Concat(lastingFaults, passingFaults), args[0]):
+	case !slices.Contains(slices.Concat(lastingFaults, passingFaults, []string{works, careless}), args[0]):
 		return fmt.Errorf("%q is not a fault: see arbiter_test.go", args[0])
 	}
 	return a.w.each(args[1:], func(m *machine) error {
@@ -173,6 +176,8 @@ func (c caller) answer(cluster, from, to string) (stored string, delay time.Dura
 	switch fault := c.nextFault(p, values[cluster] == from && from != to); {
 	case fault == down, fault == lostRequest, fault == readOnly && values[cluster] == from:
 		return "", 0, errArbiter
+	case fault == careless:
+		return to, 0, nil
 	case fault == lostReply:
 		swap()
 		return "", 0, errArbiter
