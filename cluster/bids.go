@@ -73,7 +73,7 @@ func (t *tickets) takeOverByHand(ctx context.Context, request redundancy.TakeOve
 	}
 }
 
-// tryByHand takes over, unless the result has a time to wait. A dry run only reads the arbiter.
+// tryByHand takes over, unless the result has a time to wait. A dry run only checks the arbiter.
 func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequest,
 ) (redundancy.TakeOverResult, error) {
 	log := t.inLog()
@@ -81,8 +81,8 @@ func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequ
 	switch {
 	case log.Ticket == "" || t.arbiter == nil:
 	case request.ValidateOnly:
-		stored, _ := t.arbiter.Read(ctx) // After an error, the verdict is unknown.
-		if stored == log.Ticket {
+		stored, _, err := t.arbiter.Check(ctx)
+		if stored == log.Ticket && err == nil {
 			stored = arbitration.Bid(log.Ticket, t.n.id)
 		}
 		verdict = arbitration.VerdictOf(t.n.id, log.Ticket, stored)

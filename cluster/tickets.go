@@ -258,7 +258,10 @@ func reportFromProto(m *peerv1.ArbiterCheck) arbitration.Report {
 // outlook returns what the status s says about the arbiter.
 func (t *tickets) outlook(s *membership.Status) membership.Arbiter {
 	n := t.n
-	reports := map[storage.NodeID]arbitration.Report{n.id: reportFromProto(t.report())}
+	own := reportFromProto(t.report())
+	claim := n.taker.Claim()
+	own.ByHand = claim != nil && !claim.GetYielded() && !claim.GetAutomatic() && n.taker.Alone()
+	reports := map[storage.NodeID]arbitration.Report{n.id: own}
 	for _, m := range n.members.Others() {
 		if theirs, _ := n.mesh.TakeOverStatus(m.ID); theirs != nil {
 			reports[m.ID] = reportFromProto(theirs.GetArbiter())
@@ -271,7 +274,7 @@ func (t *tickets) outlook(s *membership.Status) membership.Arbiter {
 		last = v.LastTakeOver()
 	})
 	out := arbitration.Outlook(s, ticket, reports)
-	if last.Node != "" {
+	if last.Node != "" && s.Leader != "" && !own.ByHand {
 		out.TookOver = n.members.Name(last.Node)
 		out.TookOverAt = time.Unix(last.Wall, 0)
 	}

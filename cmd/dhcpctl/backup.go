@@ -343,6 +343,13 @@ ping, which it may ignore. To stop the checks, run the command again without --p
 			if probe {
 				question = "Give addresses to new clients if no device answers a probe?"
 			}
+			st, err := inv.Status(c)
+			if err != nil {
+				return err
+			}
+			if arbiter := st.GetArbiter(); arbiter.GetWinner() != "" {
+				warn(inv, []string{arbiter.GetText()})
+			}
 			if err := inv.Confirm(c, "%s", question); err != nil {
 				return err
 			}

@@ -23,9 +23,11 @@ type Arbiter struct {
 	Obstacle string
 	Problems []ArbiterProblem
 
-	// Winner is the name of the other node, if that node has won while this node has no leader.
+	// Winner is the name of the other node, if that node has won while this node has no leader, or serves
+	// after a take-over by hand.
 	Winner string
 	// TookOver is the name of the node that last took over automatically, at TookOverAt; empty: none has.
+	// It is also empty while a later failure has left this node without a quorum, or alone by hand.
 	TookOver   string
 	TookOverAt time.Time
 }

@@ -324,6 +324,10 @@ func TestArbiter_WinnerDies(t *testing.T) {
 	o := s.at(loser)
 	o.finds(o.types("dhcpctl cluster take-over"), `(leases may be missing, because n\d has won)`)
 	s.staysOut(loser)
+	if said := o.sees("dhcpctl status", `(?s).*serves too unless it is switched off.*`); strings.Contains(said, "took over") {
+		t.Errorf("the status names an earlier take-over:\n%s", said)
+	}
+	o.finds(o.types("dhcpctl cluster recovery end --dry-run 2>&1"), `(warning: n\d has won)`)
 }
 
 // A person takes over while the arbiter is silent, and then the arbiter returns.

@@ -61,6 +61,8 @@ type Report struct {
 	Fault      membership.ArbiterFault
 	Detail     string // the text of the error
 	Age        time.Duration
+	// ByHand is true while the node serves alone after a take-over by hand. Only that node knows it.
+	ByHand bool
 }
 
 // canWin reports whether the node has found that it can swap ticket.
@@ -150,7 +152,7 @@ func (j *Judge) afterTakeOver(f Facts) Step {
 	open := f.HasArbiter && !f.Automatic && f.Ticket != j.decided
 	switch {
 	case open && f.Now >= j.askAt:
-		j.askAt = f.Now + AskEvery
+		j.askAt = f.Now + retryEvery
 		return Spoil
 	case open && j.checks(f):
 		return Check

@@ -19,9 +19,10 @@ const detailMax = 200
 func Outlook(s *membership.Status, ticket string, reports map[storage.NodeID]Report) membership.Arbiter {
 	var out membership.Arbiter
 	members := redundancy.SiteOf(s.Members).Members
+	own := reports[s.Self]
 	for _, m := range members {
 		out.Used = out.Used || reports[m.Node.ID].HasArbiter
-		if m.Node.ID != s.Self && m.Node.ID == Bidder(reports[s.Self].Stored) && s.Leader == "" {
+		if m.Node.ID != s.Self && m.Node.ID == Bidder(own.Stored) && (s.Leader == "" || own.ByHand) {
 			out.Winner = m.Node.Name
 		}
 	}
@@ -29,6 +30,9 @@ func Outlook(s *membership.Status, ticket string, reports map[storage.NodeID]Rep
 		return out
 	}
 	out.Obstacle = obstacle(s, members)
+	if out.Winner != "" && own.ByHand {
+		out.Obstacle = out.Winner + " has won the automatic take-over, and serves too unless it is switched off"
+	}
 	whole := out.Obstacle == ""
 	for _, m := range members {
 		r, known := reports[m.Node.ID]

@@ -869,7 +869,8 @@ type ArbiterStatus struct {
 	// text says that the pair survives the loss of either node, or why not. It is empty if no node file names
 	// an arbiter.
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	// winner is the name of the other node, if that node has won while the answering node has no quorum.
+	// winner is the name of the other node, if that node has won while the answering node has no quorum,
+	// or serves after a take-over by hand.
 	Winner string `protobuf:"bytes,4,opt,name=winner,proto3" json:"winner,omitempty"`
 	// remedy says what to do if the quorum is lost, and the other node may have taken over automatically.
 	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`

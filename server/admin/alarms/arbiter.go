@@ -40,6 +40,9 @@ func ArbiterOf(st *membership.Status) *adminv1.ArbiterStatus {
 	case hasLost(st):
 		out.Winner = a.Winner
 		out.Text = describeWinner(a)
+	case a.Winner != "":
+		out.Winner = a.Winner
+		out.Text = a.Obstacle
 	case a.Used:
 		out.Text = "not ready for an automatic take-over: " + whyNotReady(a, true)
 	}

@@ -124,7 +124,7 @@ func (m *LastMessage) Describe(conf *config.Compiled) *adminv1.LastMessage {
 		OutcomeMeaning: m.Outcome.Meaning(), OutcomeRemedy: m.Outcome.Remedy(), Client: m.Client.String(),
 		HardwareAddress: config.FormatHardware([]byte(m.Hardware)), Hostname: m.Hostname,
 		CircuitId: circuit, RemoteId: remote,
-		VendorClass: lease.OctetsText(strings.TrimRight(m.VendorClass, "\x00")),
+		VendorClass: describeVendorClass(m.VendorClass),
 	}
 	if m.Turn.Unusual() {
 		out.Turn = fmt.Sprintf("%s took the client: %v", m.Node, m.Turn)
@@ -288,4 +288,12 @@ var shortOutcomes = map[string]string{
 	"informed":           "got only options, and requested no address",
 	"confirmed":          "was told that its addresses belong to this link",
 	"address_not_needed": "needs no IPv4 address, because it prefers IPv6",
+}
+
+// describeVendorClass returns a vendor class as text without a final NUL, or else all its octets in hex.
+func describeVendorClass(octets string) string {
+	if text := strings.TrimRight(octets, "\x00"); lease.OctetsText(text) == text {
+		return text
+	}
+	return lease.OctetsText(octets)
 }
