@@ -118,8 +118,9 @@ func (t *tickets) facts() arbitration.Facts {
 	f.Claims = claim != nil
 	f.TookOver = claim != nil && !claim.GetYielded() && len(n.members.Voters()) == 1
 	f.Automatic = claim.GetAutomatic()
-	var partner storage.NodeID
-	if partner, f.Pair = t.partner(); !f.Pair {
+	partner, isPair := t.partner()
+	f.Pair = isPair
+	if !isPair {
 		return f
 	}
 	if theirs, current := n.mesh.TakeOverStatus(partner); current && theirs != nil {

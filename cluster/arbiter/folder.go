@@ -52,7 +52,8 @@ func (f Folder) Swap(_ context.Context, cluster, from, to string) (stored string
 		case stored != from && stored != to:
 			return stored, nil
 		case from == to:
-			if failure = c.prove(l); failure == nil {
+			failure = c.prove(l)
+			if failure == nil {
 				return stored, nil
 			}
 		case l.next != "":
@@ -61,7 +62,8 @@ func (f Folder) Swap(_ context.Context, cluster, from, to string) (stored string
 			c.tidy(l)
 			return stored, nil
 		case from == "":
-			if failure = c.prove(l); failure == nil {
+			failure = c.prove(l)
+			if failure == nil {
 				failure = create(c.path(valueKind, to))
 			}
 		default:

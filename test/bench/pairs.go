@@ -84,7 +84,7 @@ func (p failingPair) failOver(ctx context.Context, opts options) (pause time.Dur
 	go func() { ran <- c.run(during, pairRate*int(lasts.Seconds()), pairRate, 0) }()
 	wallclock.Sleep(ctx, faultAfter)
 	struck := time.Now()
-	_, err = b.lab.Node(active).Exec(ctx, "ip", "link", "set", "eth0", "down")
+	err = fallSilent(ctx, b.lab.Node(active))
 	if err := errors.Join(err, <-ran); err != nil {
 		return 0, err
 	}
@@ -93,6 +93,15 @@ func (p failingPair) failOver(ctx context.Context, opts options) (pause time.Dur
 		acked = append(acked, c.clients[i].began+c.clients[i].waited)
 	}
 	return longestPause(acked, struck.Sub(c.began), lasts), nil
+}
+
+// fallSilent takes the link of a machine down. It also kills a node of Port67, which would still reach the local
+// folder that stands for the share.
+func fallSilent(ctx context.Context, n *lab.Node) error {
+	if _, err := n.Exec(ctx, "ip", "link", "set", "eth0", "down"); err != nil || !n.Running() {
+		return err
+	}
+	return n.Kill()
 }
 
 // startArbitrated starts two nodes with a folder as their arbiter. The follower waits longer before it takes
