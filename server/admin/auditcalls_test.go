@@ -141,7 +141,7 @@ func TestAudit_AllCalls(t *testing.T) {
 		r.Upgrade(m.Node.Name)
 	}
 	called := map[string]bool{"SyncSource": true} // It needs an inventory, and has its own test.
-	called["ReportSync"] = true // It leaves no record, and precedes ForgetSync.
+	called["ReportSync"] = true                   // It leaves no record, and precedes ForgetSync.
 	for _, c := range changingCalls(key.Recipient().String()) {
 		name, request := c[0], c[1]
 		switch called[name] = true; name {

@@ -28,7 +28,7 @@ import { deviceOf, devicesOf, pageOfSubnet } from "./links.js";
  * @property {{subject: string, end_time: string, reason: string, author: string} | null} [mute]
  */
 
-/** @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean}} Status */
+/** @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean, arbiter?: {remedy?: string}}} Status */
 
 const shownMax = 5; // rows before the fold
 const pause = 700; // ms between an answer and the next request

@@ -68,7 +68,7 @@ function stateCell(d) {
 /**
  * detail shows a text from the network below the value of a cell.
  * @param {string} title
- * @param {string} text
+ * @param {string} [text]
  */
 const detail = (title, text) => text && el("div.faint", {}, el("span.clipped", { title: `${title}: ${text}` }, text));
 
