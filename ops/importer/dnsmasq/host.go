@@ -166,7 +166,7 @@ func (t *translator) completeHosts() {
 
 // reportTwins reports the lines for a hardware address that is part of the identifier in another line.
 // dnsmasq uses only the line with the identifier, but here the device also gets the tags of the other line,
-// and its address if the first line has none.
+// and its address if the first line has none. The other line also makes an ignored device known everywhere.
 func (t *translator) reportTwins() {
 	byCard := make(map[string]*host)
 	for _, h := range t.hosts {
@@ -177,7 +177,11 @@ func (t *translator) reportTwins() {
 	for _, h := range t.hosts {
 		for _, mac := range h.macs {
 			twin := byCard[mac]
-			if twin != nil && !slices.Equal(twin.id, h.id) && (len(h.set) > 0 || twin.roams() && !h.roams()) {
+			if twin == nil || slices.Equal(twin.id, h.id) {
+				continue
+			}
+			ignoredOnOneLink := !twin.roams() && slices.Contains(twin.set, ignoredTag)
+			if len(h.set) > 0 || twin.roams() && !h.roams() || ignoredOnOneLink {
 				t.Say(h.Place, importer.Omitted, fmt.Sprintf("%s:%d names the same device by id:, so dnsmasq prefers "+
 					"that line, but here the device can get values of both", twin.File, twin.Line), "merge the lines")
 			}

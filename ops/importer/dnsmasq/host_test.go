@@ -10,11 +10,13 @@ import (
 
 func TestImport_OneDeviceInTwoLines(t *testing.T) {
 	for line, want := range map[string]bool{
-		"id:01:02:67:00:00:00:07,10.5.0.7":          true,
-		"id:00:03:00:01:02:67:00:00:00:07,10.5.0.7": true,
-		"id:01:02:67:00:00:00:08,10.5.0.7":          false,
+		",ignore\ndhcp-host=id:01:02:67:00:00:00:07,10.5.0.7":          true,
+		",ignore\ndhcp-host=id:00:03:00:01:02:67:00:00:00:07,10.5.0.7": true,
+		",ignore\ndhcp-host=id:01:02:67:00:00:00:08,10.5.0.7":          false,
+		"\ndhcp-host=id:01:02:67:00:00:00:07,10.5.0.7,ignore":          true,
+		"\ndhcp-host=id:01:02:67:00:00:00:07,10.5.0.7":                 false,
 	} {
-		src := "dhcp-range=10.5.0.10,10.5.0.99\ndhcp-host=02:67:00:00:00:07,ignore\ndhcp-host=" + line
+		src := "dhcp-range=10.5.0.10,10.5.0.99\ndhcp-host=02:67:00:00:00:07" + line
 		out, err := dnsmasq.Import("dnsmasq.conf", []byte(src), dnsmasq.Sources{})
 		if err != nil {
 			t.Fatal(err)

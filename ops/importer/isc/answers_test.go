@@ -23,6 +23,7 @@ func TestImport_AnswersOfDhcpd(t *testing.T) {
 		route = "prefix6 2001:db8:600:: 2001:db8:600:ff00:: /56; "
 		zone  = `option dhcp6.domain-search "a.example.org"; `
 		vivso = `option space z; option z.a code 1 = text; option vendor.z code 7 = encapsulate z; option z.a "a"; `
+		host6 = "host a { host-identifier option dhcp6.client-id 0:3:0:1:2:0:0:0:0:2; fixed-address6 2001:db8:5::9; "
 		pool6 = "range: 2001:db8:5::1:0/112"
 	)
 	for _, c := range []struct{ name, src, has, lacks, omits string }{
@@ -120,6 +121,15 @@ func TestImport_AnswersOfDhcpd(t *testing.T) {
 		{
 			name: "time of an address", omits: "this time for the prefix",
 			src: both + route + "pool6 { default-lease-time 900; " + lease + "} }",
+		},
+		{
+			name: "time of a host and of its prefix", omits: "this time for its prefix",
+			src: both + "pool6 { default-lease-time 900; " + route + "} }" + host6 + "preferred-lifetime 500; }",
+		},
+		{name: "time of the prefix of a host", src: both + "pool6 { default-lease-time 900; " + route + "} }" + host6 + "}"},
+		{
+			name: "a host requests a prefix of another subnet", omits: "only a prefix from another subnet",
+			src: "shared-network n { subnet6 2001:db8:5::/64 {" + zone + host6 + "} } subnet6 2001:db8:6::/64 {" + route + "} }",
 		},
 		{name: "option 125 without a value of its own", src: net4 + vivso, omits: "option 125"},
 		{name: "option 125", src: net4 + vivso + "option vendor.b code 9 = string; option vendor.b 1:1:1;"},

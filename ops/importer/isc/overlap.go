@@ -83,6 +83,7 @@ func (t *translator) reportPrefixPools() {
 		for _, a := range t.fixed(h) {
 			if n := t.subnetOf(a); n != nil {
 				add(addresses, n.scope)
+				t.reportPrefixOfHost(h, n.scope, prefixes[n.link()])
 			}
 		}
 	}
@@ -94,6 +95,35 @@ func (t *translator) reportPrefixPools() {
 				}
 			}
 		}
+	}
+}
+
+// reportPrefixOfHost reports the settings that differ for a host with an address in the subnet home, if its
+// prefix comes from one of the scopes in prefixes.
+func (t *translator) reportPrefixOfHost(h, home *scope, prefixes []*scope) {
+	if h.last("fixed-prefix6") != nil {
+		return
+	}
+	isTime := func(k *statement) bool { return new(times).field(k) != nil && !t.ignoresTime(k) }
+	own := &scope{own: h.said(home)}
+	hasTimes := false
+	walk(own.own, func(k *statement) { hasTimes = hasTimes || isTime(k) })
+	for _, prefix := range prefixes {
+		walk(prefix.said(home), func(k *statement) {
+			if hasTimes && isTime(k) && own.last(nameOf(k)) == nil {
+				t.omitOnce(k, "a host with its own lease times does not get this time for its prefix, whereas dhcpd "+
+					"combines them", "set all lease times in these host declarations")
+			}
+		})
+		if !h.within(home) {
+			continue
+		}
+		walk(home.said(prefix), func(k *statement) {
+			if k.key() == "option" && !defines(k) && own.last(nameOf(k)) == nil {
+				t.omitOnce(k, "a host of this subnet that requests only a prefix from another subnet does not get this "+
+					"option, which dhcpd adds", "set the option for the shared network")
+			}
+		})
 	}
 }
 
