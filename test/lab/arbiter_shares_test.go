@@ -49,7 +49,7 @@ func TestArbiter_Shares(t *testing.T) {
 	}
 
 	t.Log("In a sticky folder, a node can create files, but cannot rename those of the other node.")
-	guests[0].types("install -d -m 1777 /srv/plain/sticky")
+	guests[0].types("mkdir -m 1777 /srv/plain/sticky")
 	pair := arbiterPair{cluster: "sticky"}
 	for i, g := range guests[1:] {
 		g.types("mkdir /mnt/plain; mount -t nfs 10.67.0.60:/plain /mnt/plain")
