@@ -119,9 +119,9 @@ func (t *translator) reportPrefixOfHost(h, home *scope, prefixes []*scope) {
 			continue
 		}
 		walk(home.said(prefix), func(k *statement) {
-			if k.key() == "option" && !defines(k) && own.last(nameOf(k)) == nil {
+			if (k.key() == "option" && !defines(k) || isTime(k)) && own.last(nameOf(k)) == nil {
 				t.omitOnce(k, "a host of this subnet that requests only a prefix from another subnet does not get this "+
-					"option, which dhcpd adds", "set the option for the shared network")
+					"value, whereas dhcpd applies it", "set the value for the shared network")
 			}
 		})
 	}
