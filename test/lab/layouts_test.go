@@ -274,7 +274,7 @@ func TestLayout_TwoMachines(t *testing.T) {
 		r.must(r.WaitVoters(t.Context(), 3-here, 2))
 		// For a second or two more, the survivor's claim is a sign that it serves alone.
 		r.says(3-here, "cluster upgrade wait --steady 3s", `the next node can be upgraded`)
-		r.says(3-here, "check cluster", `^DHCP WARNING - if one of the two nodes fails.*\(docs/datacentre.md\) \|`)
+		r.says(3-here, "check cluster", `^DHCP WARNING - if one of the two nodes fails.*/two-machines.md\) \|`)
 		if leases += 2; len(r.leases(3-here)) != leases || fmt.Sprint(identity(3-here)) != fmt.Sprint(before) {
 			t.Errorf("%s: n%d has %v and %v, want %d leases and %v", what, 3-here, r.leases(3-here), identity(3-here), leases, before)
 		}
