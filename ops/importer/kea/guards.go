@@ -199,7 +199,7 @@ func (t *translator) demanded(n *node, k *class) {
 		}
 	}
 	s := k.settings
-	k.boot = config.Settings{NextServer: s.NextServer, ServerName: s.ServerName, BootFile: s.BootFile}
+	k.boot = bootOf(s.Settings)
 	k.settings = settings{}
 	k.options = s.plain()
 	for _, code := range s.AlwaysSend {
@@ -243,14 +243,28 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 				s.always(o.id())
 			}
 		}
-		if !reflect.DeepEqual(k.boot, config.Settings{}) {
+		t.changed(name, "the settings of the class were copied to this level, restricted to the class "+k.name, "")
+	}
+	t.demandBoot(n, s)
+}
+
+// demandBoot adds the boot settings of the classes that n requires to s.
+func (t *translator) demandBoot(n *node, s *settings) {
+	for _, name := range slices.Concat(itemsOf(n, demandKeys[0]), itemsOf(n, demandKeys[1])) {
+		if k := t.classes.defined[name.text]; k != nil && k.onDemand && setsBoot(k.boot) {
 			c := &classSettings{at: name, classes: []string{k.name}}
 			c.Settings = k.boot
 			s.byClass = append(s.byClass, c)
 		}
-		t.changed(name, "the settings of the class were copied to this level, restricted to the class "+k.name, "")
 	}
 }
+
+// bootOf returns the settings of s that Kea sends in the header of a reply.
+func bootOf(s config.Settings) config.Settings {
+	return config.Settings{NextServer: s.NextServer, ServerName: s.ServerName, BootFile: s.BootFile}
+}
+
+func setsBoot(s config.Settings) bool { return !reflect.DeepEqual(bootOf(s), config.Settings{}) }
 
 // afterClasses restricts an option of a required class to the clients whose other classes do not set it,
 // because Kea evaluates required classes last. Option 17 is split where such a class sets only a part of it.

@@ -1,6 +1,7 @@
 package kea_test
 
 import (
+	"strings"
 	"testing"
 
 	"port67/ops/importer/kea"
@@ -34,5 +35,23 @@ func TestImport_PrecedenceOfClasses6(t *testing.T) {
 	}
 	if share := out.Config.Classes[0].Lease.Preferred; share == nil || *share != 500 {
 		t.Errorf("got the preferred lifetime %v for the class, want half of the lease time", share)
+	}
+}
+
+// The boot file of a class that a shared network requires precedes that of a subnet.
+func TestImport_RequiredClassBootsInEverySubnet(t *testing.T) {
+	const src = `{"Dhcp4": {
+		"client-classes": [{"name": "late", "test": "option[77].exists", "only-if-required": true, "boot-file-name": "late"}],
+		"shared-networks": [{"name": "n", "require-client-classes": ["late"],
+			"subnet4": [{"id": 1, "subnet": "10.5.0.0/24", "boot-file-name": "own"}]}]}}`
+	out, err := kea.Import("kea.conf", []byte(src), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, _ := config.Compile(out.Config)
+	for classes, want := range map[string]string{"late": "late", "": "own"} {
+		if got := c.EffectiveFor(c.Subnets()[0], nil, nil, strings.Fields(classes)).BootFile; got != want {
+			t.Errorf("classes %q: got the boot file %q, want %q", classes, got, want)
+		}
 	}
 }

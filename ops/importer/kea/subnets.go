@@ -103,6 +103,9 @@ func (t *translator) subnet(n *node, in *network, above level) {
 	if in == nil {
 		s.classes = t.beforeHosts(s.classes)
 	}
+	if in != nil && setsBoot(s.Settings) {
+		t.demandBoot(in.at, &s.settings) // In Kea, the boot settings of a class precede those of the subnet.
+	}
 	t.demand(n, &s.settings, around...)
 	t.allocator(n, &l, "")
 	s.allocation = l.allocation
