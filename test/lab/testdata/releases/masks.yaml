@@ -46,7 +46,21 @@
 - why: The table of reservations shows a printable place as text.
   question: '^dhcpctl reservation list'
   path: '/CLIENT$'
-  part: 'circuit-id:.+'
+  part: '(circuit|relay)-id:.+'
+
+# Alarms
+- why: The advice for a full pool also names the size of a pool for network boot.
+  path: '/(REMEDY|advice/\d+|outcome_advice)$'
+  part: '(; a pool for network boot must hold [\w ]+)?\."?$'
+- why: The sync that questions.txt lets fail raises an alarm.
+  only: finalized
+  question: '^GET /v1/alarms$'
+  path: '^/out/alarms/sync_stale$'
+  optional: true
+- why: The metric counts the same alarm.
+  only: finalized
+  path: '^/port67_impairments\{kind="source"\}'
+  part: '[01]'
 
 # Former names
 - why: The fields way and rungs were former names of auth_method and candidates.
