@@ -162,7 +162,6 @@ func TestHold_ARPSuppression(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			l, _ := w.listener(Options{})
-			w.suppressARP(a)
 			later := func(what string, want int) {
 				t.Helper()
 				l.claims[a] = claim{rival: l.claims[a].rival} // All waits are over.
@@ -175,6 +174,7 @@ func TestHold_ARPSuppression(t *testing.T) {
 			w.must(hold(l))
 			later("the holder runs", 0)
 			w.inClient(func() { w.must(netlink.AddrDel((&link{index: w.cli0}).device(), lent(a))) })
+			w.suppressARP(a) // Only now, because its late answers to earlier requests would confirm the holder.
 			later("the holder has failed", 1)
 			later("the switch still remembers the holder", 1)
 			w.inClient(func() { w.address("cli0", "10.67.0.53/32") })
