@@ -59,8 +59,8 @@ func (n *Node) abstain(ctx context.Context) error {
 // abstains reports whether the last known process of a member has given up its vote. That process is about to
 // stop, so only its successor can have the vote.
 func (c *memberChanges) abstains(id storage.NodeID) bool {
-	at, ok := c.abstained.Load(id)
-	return ok && c.health.Peer(id).StableSince.Before(at.(time.Time))
+	process, ok := c.abstained.Load(id)
+	return ok && process == c.health.Peer(id).Process
 }
 
 // returnVote lets the only voter wait until the other node, which has just returned from a clean stop, has
@@ -78,8 +78,9 @@ func (n *Node) returnVote(ctx context.Context) {
 // Abstain is part of peerv1.PeerServer.
 func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv1.AbstainReply, error) {
 	n, id := s.n, callerOf(ctx)
+	process := n.health.Peer(id).Process
 	switch voters := n.members.Voters(); {
-	case !n.leader.current().ready:
+	case !n.leader.current().ready || process == "": // The caller repeats the call.
 		return nil, toStatus(errNotLeader)
 	case len(voters) != 2 || !voters[id]:
 		return &peerv1.AbstainReply{}, nil
@@ -87,7 +88,7 @@ func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv
 		return nil, toStatus(fmt.Errorf("%w: the vote stays, because %s would serve no clients alone",
 			storage.ErrRefused, n.info.Name))
 	}
-	n.memberChanges.abstained.Store(id, time.Now())
+	n.memberChanges.abstained.Store(id, process)
 	err := n.tickets.without(ctx, func() error { return n.taker.Release(ctx, id) })
 	if err == nil {
 		n.logger.Info("the other node stops, so this node is the only voter until it is back",

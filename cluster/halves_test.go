@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/cluster/health"
 	"port67/storage"
 	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
@@ -295,6 +296,23 @@ func TestLeave_OneOfTwoGivesUpItsVote(t *testing.T) {
 		m.back()
 		whole(t, all)
 		m.wantLeases(0, i+1)
+	}
+}
+
+// The reports of a stopping node may be late. They must not pass for those of its successor.
+func TestLeave_ALateReportBringsNoVoteBack(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	leaving, staying := all[0], all[1]
+	eventually(t, "buckets", staying.Shares)
+	if err := leaving.Leave(patient(t)); err != nil {
+		t.Fatal(err)
+	}
+	report := health.Report{ID: leaving.id, Process: leaving.process, Applied: leaving.replica.position().index}
+	staying.health.Report(report, time.Now().Add(2*staying.timing.ContactTimeout))
+	pass(5 * staying.timing.PromoteAfter)
+	if staying.members.Voters()[leaving.id] {
+		t.Error("the node that is about to stop has got its vote back")
 	}
 }
 

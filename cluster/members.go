@@ -229,7 +229,7 @@ type memberChanges struct {
 	tickets      *tickets
 	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
 	replacing sync.Mutex
-	// abstained maps the ID of a node that has given up its vote to the time at which it last did.
+	// abstained maps the ID of a node that has given up its vote to its process that last did.
 	abstained sync.Map
 	// hurried is true when a member gets its vote as soon as it has caught up.
 	hurried atomic.Bool

@@ -51,9 +51,9 @@ type Peer struct {
 	Answered *uint64
 	// Findings belong to Trouble.
 	Findings condition.Findings
+	// Process identifies the sender of the last report that was used. It is empty before the first report.
+	Process string
 
-	// process identifies the sender of the last report that was used.
-	process string
 	// otherProcess is the last time that another process reported as the same member: the process before a
 	// restart, or one that runs on a copy of the data folder.
 	otherProcess time.Time
@@ -94,8 +94,8 @@ func (t *Table) Report(r Report, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[r.ID]
-	restarted := p.process != r.Process
-	if p.process != "" && restarted {
+	restarted := p.Process != r.Process
+	if p.Process != "" && restarted {
 		p.otherProcess = p.LastContact
 		if !condition.Of(r.Findings, r.Trouble).Answers() && now.Sub(p.LastContact) < t.contactTimeout {
 			// Two processes run as one member, because a copy of its data folder was started. The copy
@@ -108,7 +108,7 @@ func (t *Table) Report(r Report, now time.Time) {
 	if restarted || now.Sub(p.LastContact) > t.contactTimeout {
 		p.StableSince = now
 	}
-	p.LastContact, p.process = now, r.Process
+	p.LastContact, p.Process = now, r.Process
 	p.Applied, p.Trouble, p.Split, p.DiskLow = r.Applied, r.Trouble, r.Split, r.DiskLow
 	p.Findings = r.Findings
 	t.peers[r.ID] = p
