@@ -170,9 +170,11 @@ func firstMessages(output string) (out string) {
 	messages, lines := 0, linesMax
 	for line := range strings.Lines(output) {
 		if testMessage.MatchString(line) {
-			messages, lines = messages+1, 0
+			messages++
+			lines = 0
 		}
-		if lines++; messages <= messagesMax && lines <= linesMax && strings.HasPrefix(line, " ") {
+		lines++
+		if messages <= messagesMax && lines <= linesMax && strings.HasPrefix(line, " ") {
 			out += fmt.Sprintf("    | %.*s\n", excerptColumns, strings.TrimSpace(line))
 		}
 	}

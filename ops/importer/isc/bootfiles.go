@@ -8,7 +8,7 @@ func (t *translator) countBootFiles(list []*statement) {
 	for _, s := range list {
 		name := s.word(1)
 		if s.key() == "filename" && phrase(s.value()) != "" ||
-			s.key() == "option" && !defines(s) && (name.is("bootfile-name") || name.is("dhcp6.bootfile-url")) {
+			setsOption(s) && (name.is("bootfile-name") || name.is("dhcp6.bootfile-url")) {
 			t.Had(importer.BootFile, s.Place, false)
 		}
 		t.countBootFiles(s.block)

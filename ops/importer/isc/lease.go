@@ -107,7 +107,8 @@ func eachRecord(name string, from io.Reader, each func(record)) error {
 		return nil
 	}
 	err := textfile.Lines(from, func(line string) (err error) {
-		if lines++; startsRecord(line) || len(part) > octetsMax {
+		lines++
+		if startsRecord(line) || len(part) > octetsMax {
 			err = finish()
 			part, first, inRecord = part[:0], lines, true
 		}

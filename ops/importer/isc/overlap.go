@@ -79,12 +79,22 @@ func (t *translator) reportPrefixPools() {
 			add(addresses, r.in)
 		}
 	}
+	residents := make(map[*scope][]*scope) // the hosts with an address in a subnet, and without a prefix
 	for _, h := range t.hosts {
 		for _, a := range t.fixed(h) {
-			if n := t.subnetOf(a); n != nil {
-				add(addresses, n.scope)
-				t.reportPrefixOfHost(h, n.scope, prefixes[n.link()])
+			n := t.subnetOf(a)
+			if n == nil {
+				continue
 			}
+			add(addresses, n.scope)
+			if h.last("fixed-prefix6") == nil {
+				residents[n.scope] = append(residents[n.scope], h)
+			}
+		}
+	}
+	for _, n := range t.subnets {
+		for _, prefix := range prefixes[n.link()] {
+			t.reportPrefixOfHosts(residents[n.scope], n.scope, prefix)
 		}
 	}
 	for link, list := range prefixes { //lint:sorted the report is sorted into file order
@@ -98,34 +108,46 @@ func (t *translator) reportPrefixPools() {
 	}
 }
 
-// reportPrefixOfHost reports the settings that differ for a host with an address in the subnet home, if its
-// prefix comes from one of the scopes in prefixes.
-func (t *translator) reportPrefixOfHost(h, home *scope, prefixes []*scope) {
-	if h.last("fixed-prefix6") != nil {
-		return
-	}
-	isTime := func(k *statement) bool { return new(times).field(k) != nil && !t.ignoresTime(k) }
-	own := &scope{own: h.said(home)}
-	hasTimes := false
-	walk(own.own, func(k *statement) { hasTimes = hasTimes || isTime(k) })
-	for _, prefix := range prefixes {
-		walk(prefix.said(home), func(k *statement) {
-			if hasTimes && isTime(k) && own.last(nameOf(k)) == nil {
-				t.omitOnce(k, "a host with its own lease times does not get this time for its prefix, whereas dhcpd "+
-					"combines them", "set all lease times in these host declarations")
+// reportPrefixOfHosts reports the settings that differ for hosts with an address in the subnet home, if their
+// prefixes come from the scope prefix.
+func (t *translator) reportPrefixOfHosts(hosts []*scope, home, prefix *scope) {
+	prefixTimes := statementsIn(prefix.said(home), t.isTime)
+	homeValues := statementsIn(home.said(prefix), func(k *statement) bool { return setsOption(k) || t.isTime(k) })
+	for _, h := range hosts {
+		own := &scope{own: h.said(home)}
+		omitUnlessOwn := func(list []*statement, why, todo string) {
+			for _, k := range list {
+				if own.last(nameOf(k)) == nil {
+					t.omitOnce(k, why, todo)
+				}
 			}
-		})
-		if !h.within(home) {
-			continue
 		}
-		walk(home.said(prefix), func(k *statement) {
-			if (k.key() == "option" && !defines(k) || isTime(k)) && own.last(nameOf(k)) == nil {
-				t.omitOnce(k, "a host of this subnet that requests only a prefix from another subnet does not get this "+
-					"value, whereas dhcpd applies it", "set the value for the shared network")
-			}
-		})
+		if len(statementsIn(own.own, t.isTime)) > 0 {
+			omitUnlessOwn(prefixTimes, "a host with its own lease times does not get this time for its prefix, "+
+				"whereas dhcpd combines them", "set all lease times in these host declarations")
+		}
+		if h.within(home) {
+			omitUnlessOwn(homeValues, "a host of this subnet that requests only a prefix from another subnet does "+
+				"not get this value, whereas dhcpd applies it", "set the value for the shared network")
+		}
 	}
 }
+
+// statementsIn returns the statements of list, and those nested in them, for which wanted is true.
+func statementsIn(list []*statement, wanted func(*statement) bool) (found []*statement) {
+	walk(list, func(k *statement) {
+		if wanted(k) {
+			found = append(found, k)
+		}
+	})
+	return found
+}
+
+// isTime reports whether k sets a lease time that has an effect.
+func (t *translator) isTime(k *statement) bool { return new(times).field(k) != nil && !t.ignoresTime(k) }
+
+// setsOption reports whether k gives an option a value.
+func setsOption(k *statement) bool { return k.key() == "option" && !defines(k) }
 
 // refusesAllOf reports whether s is a pool that denies all clients that another pool allows.
 func (s *scope) refusesAllOf(other *scope) bool {
@@ -146,7 +168,7 @@ func (t *translator) reportBothLeases(address, prefix *scope) {
 		return other == nil || !slices.Equal(other.words, k.words)
 	}
 	walk(prefix.said(address), func(k *statement) {
-		if k.key() == "option" && !defines(k) && differs(k, address) {
+		if setsOption(k) && differs(k, address) {
 			t.omitOnce(k, both+"it does not get this option, which dhcpd adds", todo)
 		}
 	})
@@ -159,9 +181,9 @@ func (t *translator) reportBothLeases(address, prefix *scope) {
 		_, set := always[nameOf(k)]
 		switch {
 		case !differs(k, prefix):
-		case k.key() == "option" && !defines(k) && set:
+		case setsOption(k) && set:
 			t.omitOnce(k, both+"it gets this value, which dhcpd replaces with the value for the prefix", todo)
-		case new(times).field(k) != nil && !t.ignoresTime(k) && !always[nameOf(k)]:
+		case t.isTime(k) && !always[nameOf(k)]:
 			t.omitOnce(k, both+"dhcpd also uses this time for the prefix", todo)
 		}
 	})

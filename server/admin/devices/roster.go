@@ -203,7 +203,8 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 			case status == lease.Bound:
 				t.kind = boundLease
 			}
-			if batch = append(batch, held{t, l.Client, l.VendorClass}); len(batch) == 8*api.ScanLen {
+			batch = append(batch, held{t, l.Client, l.VendorClass})
+			if len(batch) == 8*api.ScanLen {
 				full <- batch
 				batch = <-empty
 			}
