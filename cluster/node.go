@@ -297,7 +297,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	}
 	n.port = trust.NewPort(n.certificates.identity, listener, n.admit)
 	n.openJournal(historyMax)
-	n.tickets = newTickets(n, o.Arbiter)
+	n.tickets = newTickets(n, o)
 	n.addParts()
 	n.proposer.behind = o.Behind
 	callers := n.inbox.Listen(n.port.Raft())

@@ -119,6 +119,8 @@ type Options struct {
 	Behind func() bool
 	// Condition returns the findings about this node's way to its clients; nil: none. It must not block.
 	Condition func() condition.Member
+	// Detached reports whether all interfaces that serve clients are down; nil: never. It must not block.
+	Detached func() bool
 	// ServedElsewhere reports whether clients have evidently got new leases from another member since this node
 	// lost its quorum; nil: never.
 	ServedElsewhere func() bool

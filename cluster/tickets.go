@@ -25,6 +25,8 @@ type tickets struct {
 	n       *Node
 	arbiter *arbiter.Client // nil if the node file names none
 	started time.Time
+	// detached is Options.Detached.
+	detached func() bool
 
 	// issuing is held while this node commits a ticket, and while it takes a vote away. It is never held during
 	// a call to the arbiter.
@@ -41,10 +43,10 @@ type tickets struct {
 	shown atomic.Pointer[arbitration.Judge]
 }
 
-func newTickets(n *Node, a arbiter.Arbiter) *tickets {
-	t := &tickets{n: n, started: time.Now()}
-	if a != nil {
-		t.arbiter = arbiter.NewClient(a, n.cluster)
+func newTickets(n *Node, o Options) *tickets {
+	t := &tickets{n: n, started: time.Now(), detached: o.Detached}
+	if o.Arbiter != nil {
+		t.arbiter = arbiter.NewClient(o.Arbiter, n.cluster)
 	}
 	t.shown.Store(new(arbitration.Judge))
 	return t
@@ -114,6 +116,7 @@ func (t *tickets) facts() arbitration.Facts {
 	}
 	f.Quorum = n.Leader() != "" && n.clusterClock.InTouch()
 	f.Leads = n.Leads() && n.Serving()
+	f.Detached = t.detached != nil && t.detached()
 	claim := n.taker.Claim()
 	f.Claims = claim != nil
 	f.TookOver = claim != nil && !claim.GetYielded() && len(n.members.Voters()) == 1

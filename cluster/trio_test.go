@@ -106,7 +106,7 @@ func (s *seat) begin(id string) {
 		Others: func() []storage.Node { return nil }, Serving: func() bool { return true },
 	}, nil)
 	s.peers, s.data.space = newPeers(s.id, nil, s.members.Addr, s.leader), &spaceMonitor{}
-	s.tickets = newTickets(s.Node, nil)
+	s.tickets = newTickets(s.Node, Options{})
 	s.addParts()
 	s.data.store = disk.NewLog(s.logs, nil)
 	s.data.store.SendAhead(s.raft.leadsOthers)

@@ -19,10 +19,11 @@ import (
 )
 
 const (
-	// The former leader and the follower ask after these times without a quorum. The difference only chooses
-	// the winner.
+	// The former leader, the follower, and a node without a link to clients ask after these times without a
+	// quorum. The differences only choose the winner.
 	leaderAsksAfter   = 3 * time.Second
 	followerAsksAfter = 5 * time.Second
+	detachedAsksAfter = 8 * time.Second
 	// asksFor is the time after the loss of the quorum at which an automatic take-over ends.
 	asksFor = 60 * time.Second
 	// OutlastFor is the time without a leader after which the other node cannot take over by itself any more.
@@ -42,6 +43,7 @@ type Facts struct {
 	Ticket     string // in this node's state
 	Quorum     bool   // this node has a leader that a majority confirms
 	Leads      bool
+	Detached   bool // all interfaces that serve clients are down
 	// Pair is true if this node and one other vote, and the feature level has tickets.
 	Pair bool
 	// Claims is true from the beginning of a take-over or a clean stop of either node until both vote again.
@@ -129,7 +131,10 @@ func (j *Judge) Next(f Facts) Step {
 
 func (j *Judge) asks(f Facts) bool {
 	after := followerAsksAfter
-	if j.led {
+	switch {
+	case f.Detached:
+		after = detachedAsksAfter
+	case j.led:
 		after = leaderAsksAfter
 	}
 	return f.HasArbiter && f.Pair && j.hadQuorum && f.Ticket != "" && f.Ticket != j.lost &&

@@ -40,6 +40,7 @@ func wantStep(t *testing.T, j *Judge, f Facts, want Step) {
 }
 
 func TestNext_WhenANodeAsks(t *testing.T) {
+	detach := func(f *Facts) { f.Detached = true }
 	for _, test := range []struct {
 		name   string
 		led    bool
@@ -51,6 +52,9 @@ func TestNext_WhenANodeAsks(t *testing.T) {
 		{name: "the leader", led: true, after: 3 * time.Second, want: true},
 		{name: "the follower, too early", after: 5*time.Second - 1},
 		{name: "the follower", after: 5 * time.Second, want: true},
+		{name: "a leader without links, too early", led: true, after: 8*time.Second - 1, change: detach},
+		{name: "a leader without links", led: true, after: 8 * time.Second, change: detach, want: true},
+		{name: "a follower without links, too early", after: 8*time.Second - 1, change: detach},
 		{name: "at the last moment", after: time.Minute, want: true},
 		{name: "too late", after: time.Minute + 1},
 		{name: "with a quorum", after: 9 * time.Second, change: func(f *Facts) { f.Quorum = true }},
