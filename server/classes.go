@@ -19,7 +19,8 @@ type classes struct {
 	mu  sync.Mutex // held while compiling
 	now atomic.Pointer[classSet]
 	// next holds the classes of a configuration that is about to become active.
-	next atomic.Pointer[classSet]
+	next  atomic.Pointer[classSet]
+	first *classify.Set // Options.Classes
 	// clock provides wall time, in which the ends of periods are expressed.
 	clock Clock
 }
@@ -66,10 +67,20 @@ func (s *Server) PrepareConfig(conf *config.Compiled) {
 	s.classes.next.Store(next)
 }
 
+// CompiledClasses returns the classes that this node has last used, or nil. See Options.Classes.
+func (s *Server) CompiledClasses() *classify.Set { return s.classes.latest() }
+
+func (c *classes) latest() *classify.Set {
+	if now := c.now.Load(); now != nil {
+		return now.set
+	}
+	return c.first
+}
+
 // newSet logs each class that fails to compile, because the clients of that class get less than they should.
 // A validated configuration has no such class.
 func (c *classes) newSet(conf *config.Compiled) *classSet {
-	set, problems := classify.New(conf)
+	set, problems := classify.NewAfter(c.latest(), conf)
 	for _, p := range problems {
 		c.log.Error("class test cannot be compiled: no client is in the class, and whatever excludes the class "+
 			"(not-NAME) is closed to all clients", "path", p.Path,

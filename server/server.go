@@ -12,6 +12,7 @@ import (
 	"port67/internal/fifomap"
 	"port67/internal/ratelog"
 	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp/exchange"
 	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
@@ -169,6 +170,8 @@ type Options struct {
 	Boot interface{ Broken() bool }
 	// NoQuorum provides the reservations that are served without a quorum. If it is nil, none are.
 	NoQuorum noQuorumNode
+	// Classes has compiled tests that the Server need not compile again. It may be nil.
+	Classes *classify.Set
 
 	OffersMax    int // addresses on offer at once; 65 536
 	ExchangesMax int // exchanges under way at once; 16 384
@@ -255,7 +258,7 @@ func New(o Options) *Server {
 		buffers:    sync.Pool{New: func() any { return &buffers4{} }},
 		buffers6:   sync.Pool{New: func() any { return &buffers6{} }},
 		inProgress: exchange.NewInProgress(limit(o.ExchangesMax, 16_384)),
-		classes:    &classes{log: o.Logger, clock: o.Clock},
+		classes:    &classes{log: o.Logger, clock: o.Clock, first: o.Classes},
 		limits:     exchange.NewLimits(watched),
 		probes:     newProbes(o.Clock, o.Prober),
 		standby: standby{

@@ -30,6 +30,7 @@ import (
 
 	"port67/server"
 	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
@@ -42,10 +43,11 @@ type Stage struct {
 	// KeepsBookings saves time if no client renews twice: a renewal within the booking does not extend it.
 	KeepsBookings bool
 
-	ports  *ports
-	server *server.Server
-	parser parser
-	named  [1]netip.Addr // backing array for the server identifier that the current message names
+	ports   *ports
+	server  *server.Server
+	parser  parser
+	classes *classify.Set // may be nil
+	named   [1]netip.Addr // backing array for the server identifier that the current message names
 }
 
 // NewStage returns a Stage without leases, whose clock shows now.
@@ -98,8 +100,15 @@ func (s *Stage) ForgetOffers() {
 	s.server = server.New(server.Options{
 		Self: p.self, Cluster: s.View().ClusterID(), Reader: p, Proposer: p, Timekeeper: p, Notifier: p,
 		Sender: p, Sender6: p, Observer: p, Clock: p, Logger: slog.New(slog.DiscardHandler),
+		Classes:     s.classes,
 		MessagesMax: 1024, WatchedMax: 1024, // There are no other nodes and no alarms.
 	})
+}
+
+// Reuse spares a new Stage the compilation of the tests that classes has. classes may be nil.
+func (s *Stage) Reuse(classes *classify.Set) {
+	s.classes = classes
+	s.ForgetOffers()
 }
 
 // Withdraw withdraws the open offers of some addresses or prefixes.

@@ -55,6 +55,7 @@ including the steps for the switchover.`,
 
 // importJob holds the inputs, options and results of one import.
 type importJob struct {
+	tests   *classify.Memo // checks the tests of classes
 	edit    configchange.Flags
 	server  string // name of the old server, for messages
 	command string // name of the subcommand of import
@@ -126,6 +127,7 @@ func (k *importJob) thisHost() syncguard.Host {
 func newJob(server, command string) *importJob {
 	k := &importJob{server: server, command: command, files: new(readtext.Set), limit: readtext.Foreign}
 	k.host = k.thisHost()
+	k.tests = classify.NewMemo(nil)
 	return k
 }
 
@@ -139,7 +141,7 @@ func keaJob() *importJob {
 			return nil, err
 		}
 		from := kea.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open, Site: k.site}
-		return kea.ImportFrom(from, classify.Accept)
+		return kea.ImportFrom(from, k.tests.Accept)
 	}
 	return k
 }
@@ -208,7 +210,7 @@ func iscJob() *importJob {
 				from.Leases[file] = kept
 			}
 		}
-		return isc.ImportFrom(from, classify.Accept)
+		return isc.ImportFrom(from, k.tests.Accept)
 	}
 	return k
 }
@@ -284,7 +286,7 @@ func microsoftJob() *importJob {
 	k.limit = readtext.Records // An export may contain the leases.
 	k.readLeases = k.readWholeFile(microsoft.ReadLeases)
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
-		return microsoft.Import(name, src, classify.Accept)
+		return microsoft.Import(name, src, k.tests.Accept)
 	}
 	return k
 }
@@ -331,7 +333,7 @@ func dnsmasqJob() *importJob {
 				return nil, err
 			}
 		}
-		return dnsmasq.Import(name, src, from, classify.Accept)
+		return dnsmasq.Import(name, src, from, k.tests.Accept)
 	}
 	return k
 }

@@ -18,6 +18,7 @@ import (
 	"port67/internal/wallclock"
 	"port67/ops/importer/syncguard"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/dhcp/classify"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
 	"port67/storage/configfile"
@@ -126,6 +127,7 @@ func runSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (err erro
 	if err != nil {
 		return err
 	}
+	j.tests = classify.NewMemo(j.run.Before.ValidTests)
 	result, err := judgeSettled(inv, c, j)
 	if err != nil {
 		return err

@@ -19,7 +19,6 @@ import (
 	"port67/internal/textfile"
 	"port67/ops/importer"
 	"port67/ops/importer/syncguard"
-	"port67/server/dhcp/classify"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
@@ -126,7 +125,7 @@ func (j *syncJob) convert() error {
 // addSite adds the settings of the site file to the converted configuration, and renders the result.
 func (j *syncJob) addSite(inv *invocation.Invocation, site []byte) error {
 	// Only a node can judge joined names, because it accepts those that are in force.
-	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, classify.Check,
+	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, j.tests.Check,
 		(*config.Config).Contradictions)
 	if len(problems) > 0 {
 		for _, p := range problems[1:] {
@@ -150,5 +149,6 @@ func (j *syncJob) addSite(inv *invocation.Invocation, site []byte) error {
 		j.command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
 	digest := sha256.Sum256([]byte(j.source))
 	j.run.After.Digest = hex.EncodeToString(digest[:])
+	j.run.After.ValidTests = j.tests.Bytes()
 	return j.checkLength()
 }

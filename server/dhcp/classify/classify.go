@@ -9,13 +9,13 @@
 package classify
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
-	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
 
 	"port67/storage/config"
@@ -72,6 +72,7 @@ type Options interface {
 
 // Set holds the compiled classes of one configuration. It is immutable.
 type Set struct {
+	config      *config.Config
 	used        []usedClass
 	named       map[string]bool // the names in used
 	index       *index
@@ -87,7 +88,7 @@ type Set struct {
 type class struct {
 	name     string
 	template bool
-	program  cel.Program // nil if compilation failed, or if the class is a value of a template
+	expression
 }
 
 // usedClass is a class that the configuration uses.
@@ -106,13 +107,17 @@ type usedClass struct {
 // New compiles the expressions of c. An expression that does not compile is returned as a problem, and its
 // class appears as undecided in the class lists of clients. This cannot happen if the same release has
 // checked the configuration.
-func New(c *config.Compiled) (*Set, []config.Problem) {
+func New(c *config.Compiled) (*Set, []config.Problem) { return NewAfter(nil, c) }
+
+// NewAfter is New for a configuration that follows that of previous, whose compiled tests it reuses. previous
+// may be nil.
+func NewAfter(previous *Set, c *config.Compiled) (*Set, []config.Problem) {
 	s := &Set{byName: make(map[string]int), named: make(map[string]bool), definitions: c.Config.Definitions()}
 	s.readsGUIDs = c.ReadsGUIDs()
 	var problems []config.Problem
 	var compiled *compiler
 	if len(c.Config.Classes) > 0 {
-		compiled, problems = s.compile(c.Config)
+		compiled, problems = s.compile(c.Config, cmp.Or(previous, new(Set)))
 	}
 	for _, name := range c.Named {
 		if c.IsLabel(name) { // The reservation decides, and no expression.
@@ -143,36 +148,44 @@ func Check(c *config.Config) []config.Problem {
 	if len(c.Classes) == 0 {
 		return nil
 	}
-	_, problems := new(Set).compile(c)
+	_, problems := new(Set).compile(c, new(Set))
 	return problems
 }
 
 // Accept returns all problems of a configuration that Validate does not find: expressions that do not
 // compile, contradictions, and names that are really lists. Every program that reads a user's configuration
 // passes Accept to the file decoder, so that all programs accept the same files.
-func Accept(c *config.Config) []config.Problem {
-	return slices.Concat(Check(c), c.Contradictions(), c.JoinedNames(nil))
+func Accept(c *config.Config) []config.Problem { return accept(c, Check(c)) }
+
+// accept adds the other problems of c to those of its expressions.
+func accept(c *config.Config, ofExpressions []config.Problem) []config.Problem {
+	return slices.Concat(ofExpressions, c.Contradictions(), c.JoinedNames(nil))
 }
 
-// compile compiles the classes of c into s and returns their problems.
-func (s *Set) compile(c *config.Config) (*compiler, []config.Problem) {
+// compile compiles the classes of c into s and returns their problems. It reuses the tests of previous.
+func (s *Set) compile(c *config.Config, previous *Set) (*compiler, []config.Problem) {
+	known := knownTests(previous.config, c)
 	s.byName = make(map[string]int, len(c.Classes))
 	s.definitions = c.Definitions()
 	e, err := newCompiler(c, s)
 	if err != nil {
 		return nil, []config.Problem{{Path: "classes", Text: err.Error()}}
 	}
+	s.config = c
 	var problems []config.Problem
 	for i := range c.Classes {
 		from := &c.Classes[i]
 		one := class{name: from.Name, template: from.Template != ""}
 		path := fmt.Sprintf("classes[%d].", i)
 		var found []config.Problem
-		switch {
+		switch at, isKnown := known[from.Test]; {
 		case from.Template != "":
-			one.program, found = e.compile(i, path+"template", from.Template, types.StringType)
+			one.expression, found = e.compile(i, path+"template", from.Template, types.StringType)
+		case isKnown && previous.classes[at].program != nil:
+			one.program = previous.classes[at].program
+			one.condition = e.adopt(previous.classes[at].condition)
 		case from.Test != "":
-			one.program, found = e.compile(i, path+"test", from.Test, types.BoolType)
+			one.expression, found = e.compile(i, path+"test", from.Test, types.BoolType)
 		}
 		problems = append(problems, found...)
 		s.classes = append(s.classes, one)

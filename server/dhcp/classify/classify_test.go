@@ -45,11 +45,16 @@ func one(class config.Class) *config.Config {
 
 func compile(t testing.TB, c *config.Config) *Set {
 	t.Helper()
+	return compileAfter(t, nil, c)
+}
+
+func compileAfter(t testing.TB, previous *Set, c *config.Config) *Set {
+	t.Helper()
 	compiled, problems := config.Compile(c)
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	s, problems := New(compiled)
+	s, problems := NewAfter(previous, compiled)
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}

@@ -30,11 +30,15 @@ type compiler struct {
 	definitions *option.Definitions
 	above       map[string]*config.Class // the classes that are compiled already
 
-	// The input of the index: the conditions by class, the subjects by their text, and how many tests have a
-	// key.
-	conditions map[int]condition
-	subjects   map[string]*subject
-	shared     map[key]int
+	// The input of the index: the subjects by their text, and how many tests have a key.
+	subjects map[string]*subject
+	shared   map[key]int
+}
+
+// expression is a compiled test or template.
+type expression struct {
+	program   cel.Program // nil if compilation failed, or if the class is a value of a template
+	condition condition
 }
 
 func newCompiler(c *config.Config, s *Set) (*compiler, error) {
@@ -55,14 +59,14 @@ func newCompiler(c *config.Config, s *Set) (*compiler, error) {
 	}
 	return &compiler{
 		env: env, config: c, definitions: s.definitions, above: map[string]*config.Class{},
-		conditions: map[int]condition{}, subjects: map[string]*subject{}, shared: map[key]int{},
+		subjects: map[string]*subject{}, shared: map[key]int{},
 	}, nil
 }
 
-// compile returns the program for an expression of class i with the result type want, or its problems. It
+// compile compiles an expression of class i with the result type want, or returns its problems. It
 // recovers from panics in the library, because no configuration may crash a node.
 func (c *compiler) compile(i int, path, text string, want *cel.Type,
-) (p cel.Program, problems []config.Problem) {
+) (compiled expression, problems []config.Problem) {
 	report := func(line, column int, format string, args ...any) {
 		problem := config.Problem{Path: path, Text: fmt.Sprintf(format, args...)}
 		if strings.Contains(text, "\n") {
@@ -76,7 +80,7 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	defer func() {
 		if r := recover(); r != nil {
 			report(1, 0, "not a valid expression: %v", r)
-			p = nil
+			compiled = expression{}
 		}
 	}()
 	checked, issues := c.env.Compile(text)
@@ -84,7 +88,7 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 		for _, e := range issues.Errors() {
 			report(e.Location.Line(), e.Location.Column(), "%s", rewordError(e.Message))
 		}
-		return nil, problems
+		return expression{}, problems
 	}
 	tree := checked.NativeRep()
 	ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
@@ -98,15 +102,14 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 			cel.FormatCELType(want))
 	}
 	if len(problems) > 0 {
-		return nil, problems
+		return expression{}, problems
 	}
 	p, err := c.env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(costMax))
 	if err != nil {
 		report(1, 0, "%v", err)
-		return nil, problems
+		return expression{}, problems
 	}
-	c.conditions[i] = c.conditionOf(tree, tree.Expr())
-	return p, nil
+	return expression{p, c.conditionOf(tree, tree.Expr())}, nil
 }
 
 // rewordError rewrites a message of the library for administrators.

@@ -22,8 +22,9 @@ type key struct {
 
 // subject is an expression that tests compare with literals.
 type subject struct {
+	text    string
 	tree    *ast.AST
-	program cel.Program // nil until the subject is in the index
+	program cel.Program // nil until the subject is in an index
 	lengths []int       // of its prefixes
 	// all holds its classes, and mistyped those whose tests report an error if it is of type bytes.
 	all, mistyped []int
@@ -95,11 +96,28 @@ func (c *compiler) keyOf(tree *ast.AST, e ast.Expr, value ref.Val, prefix bool) 
 	}
 	if c.subjects[text] == nil {
 		part := ast.NewCheckedAST(ast.NewAST(e, tree.SourceInfo()), tree.TypeMap(), tree.ReferenceMap())
-		c.subjects[text] = &subject{tree: part}
+		c.subjects[text] = &subject{text: text, tree: part}
 	}
 	k.subject = c.subjects[text]
 	c.shared[k]++
 	return k
+}
+
+// adopt returns a copy of a condition of another Set, with the subjects of c.
+func (c *compiler) adopt(other condition) condition {
+	own := condition{key: other.key, any: other.any}
+	if s := other.subject; s != nil {
+		if c.subjects[s.text] == nil {
+			c.subjects[s.text] = &subject{text: s.text, tree: s.tree, program: s.program}
+		}
+		own.subject = c.subjects[s.text]
+		c.shared[own.key]++
+	}
+	own.parts = slices.Grow(own.parts, len(other.parts))
+	for _, part := range other.parts {
+		own.parts = append(own.parts, c.adopt(part))
+	}
+	return own
 }
 
 // keysOf returns keys of which one must match if a condition holds, and the number of tests with these keys.
@@ -135,7 +153,7 @@ func newIndex(s *Set, c *compiler) *index {
 			}
 			x.byValue[n.index][n.value] = at
 		default:
-			if keys, _ := c.keysOf(c.conditions[n.index]); !x.add(c, keys, at) {
+			if keys, _ := c.keysOf(s.classes[n.index].condition); !x.add(c, keys, at) {
 				x.always = append(x.always, at)
 			}
 		}
@@ -152,7 +170,11 @@ func (x *index) add(c *compiler, keys []key, at int) bool {
 			if err != nil {
 				return false
 			}
-			s.program, s.tree, x.subjects = program, nil, append(x.subjects, s)
+			s.program = program
+			s.tree = nil
+		}
+		if len(s.all) == 0 {
+			x.subjects = append(x.subjects, s)
 		}
 		if k.prefix && !slices.Contains(s.lengths, len(k.value)) {
 			s.lengths = append(s.lengths, len(k.value))

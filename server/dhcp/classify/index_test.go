@@ -51,6 +51,10 @@ func TestIndex_OnlySavesWork(t *testing.T) {
 		c.Deny = append(c.Deny, fmt.Sprint("c", i))
 	}
 	indexed, plain := compile(t, c), compile(t, c)
+	earlier := *c
+	earlier.Classes = slices.Concat(c.Classes[:1], c.Classes[101:])
+	earlier.Deny = c.Deny[200:]
+	reused := compileAfter(t, compile(t, &earlier), c)
 	plain.index = &index{}
 	for i := range plain.used {
 		plain.index.always = append(plain.index.always, i)
@@ -67,9 +71,11 @@ func TestIndex_OnlySavesWork(t *testing.T) {
 			}
 		}
 		p.Options = sent
-		got, _ := indexed.Of(p, false)
-		if want, _ := plain.Of(p, false); !slices.Equal(got, want) {
-			t.Fatalf("options %q: got %v, want %v", sent, got, want)
+		want, _ := plain.Of(p, false)
+		for i, set := range []*Set{indexed, reused} {
+			if got, _ := set.Of(p, false); !slices.Equal(got, want) {
+				t.Fatalf("set %d, options %q: got %v, want %v", i, sent, got, want)
+			}
 		}
 	}
 }
