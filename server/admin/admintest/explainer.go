@@ -10,6 +10,7 @@ import (
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
@@ -65,6 +66,9 @@ func (e *Explainer) Trouble() string { return e.Why }
 
 // Uplinks implements api.Explainer. Relay agents reach n1 on eth0, without a routed address.
 func (*Explainer) Uplinks() map[string][]netip.Addr { return nil }
+
+// CompiledClasses returns none.
+func (*Explainer) CompiledClasses() *classify.Set { return nil }
 
 // timekeeper gives the server the time of a cluster.
 type timekeeper struct{ admin.Cluster }

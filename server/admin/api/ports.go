@@ -7,6 +7,7 @@ import (
 
 	"port67/server"
 	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
 	"port67/server/diag/explain"
 	"port67/server/diag/lastseen"
 	"port67/storage"
@@ -49,6 +50,8 @@ type Snapshots interface {
 type Explainer interface {
 	Explain4(ctx context.Context, in server.Datagram) *explain.Explanation
 	Explain6(ctx context.Context, in server.Datagram) *explain.OfIPv6
+	// CompiledClasses returns the classes that the node has compiled, or nil.
+	CompiledClasses() *classify.Set
 	// Served returns the ingress of each interface on which clients are served.
 	Served() []dhcp.Ingress
 	// Uplinks returns the interfaces through which relay agents reach this node, each with its addresses there.

@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
@@ -16,31 +15,8 @@ import (
 // joined names that old has, so that they do not block other changes.
 func AcceptAfter(old *config.Config) configfile.Check {
 	return func(c *config.Config) []config.Problem {
-		return slices.Concat(classify.Check(withoutKnownTests(old, c)), c.Contradictions(), c.JoinedNames(old))
+		return slices.Concat(classify.CheckAfter(old, c), c.Contradictions(), c.JoinedNames(old))
 	}
-}
-
-// withoutKnownTests returns c without the tests that old has too, because a site may have thousands to
-// compile. Such a test can become invalid only through the definitions of options, or through another class
-// that it names.
-func withoutKnownTests(old, c *config.Config) *config.Config {
-	if old == nil || !reflect.DeepEqual(old.OptionDefinitions, c.OptionDefinitions) ||
-		!reflect.DeepEqual(old.OptionSpaces, c.OptionSpaces) {
-		return c
-	}
-	isValid := make(map[string]bool, len(old.Classes))
-	for i := range old.Classes {
-		test := old.Classes[i].Test
-		isValid[test] = !strings.Contains(test, "member")
-	}
-	rest := *c
-	rest.Classes = slices.Clone(c.Classes)
-	for i := range rest.Classes {
-		if class := &rest.Classes[i]; isValid[class.Test] {
-			class.Test = ""
-		}
-	}
-	return &rest
 }
 
 // activeConfig returns the configuration that this node has applied, or nil if there is none.

@@ -49,7 +49,8 @@ func (s *Service) forecast(ctx context.Context, now *State, p *planned, resp *ad
 	next := p.next
 	ctx, release := memlimit.Step(ctx)
 	defer release()
-	played, missing, err := s.rehearse(ctx, now.Config, next.Config, p.ended)
+	o := change.Options{Config: next.Config, Commands: p.ended.deletions(""), Devices: p.devices}
+	played, missing, err := s.rehearse(ctx, now.Config, o)
 	if err != nil {
 		played, resp.Rehearsal = new(change.Result), &adminv1.Rehearsal{Failure: err.Error()}
 	} else {
@@ -72,13 +73,22 @@ func (s *Service) forecast(ctx context.Context, now *State, p *planned, resp *ad
 		}
 	}
 	for _, within := range change.TouchedPrefixes(now.Compiled, next, losers) {
-		s.addStranded(resp, s.Walk(ctx, within, netip.Addr{}), now, next, played)
+		s.addStranded(resp, s.leasesOf(ctx, p.devices, within), now, next, played)
 	}
 	var listed []*adminv1.Lease
 	for _, stranded := range resp.GetStranded() {
 		listed = append(listed, stranded.GetLease())
 	}
 	leases.AddHeard(ctx, s.Backend, listed)
+}
+
+// leasesOf yields the leases in a prefix. It may skip those that belong to none of the devices.
+func (s *Service) leasesOf(ctx context.Context, devices change.Devices, within netip.Prefix,
+) iter.Seq[lease.Lease] {
+	if devices == nil {
+		return s.Walk(ctx, within, netip.Addr{})
+	}
+	return s.Sift(ctx, devices.Signatures(), within, netip.Addr{})
 }
 
 // addStranded adds those of the leases to resp whose clients cannot keep their addresses.
@@ -134,9 +144,9 @@ func unrouted(subnet netip.Prefix, relay netip.Addr) string {
 		"other networks or renew by unicast: %s", subnet, relay, remedy)
 }
 
-// rehearse returns which clients would notice next, and the nodes whose messages are missing. The state is
-// locked only to freeze it.
-func (s *Service) rehearse(ctx context.Context, old, next *config.Config, ended endedRecords,
+// rehearse returns which clients would notice the change in o, and the nodes whose messages are missing. It
+// adds the other options. The state is locked only to freeze it.
+func (s *Service) rehearse(ctx context.Context, old *config.Config, o change.Options,
 ) (*change.Result, []string, error) {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
 	defer cancel()
@@ -146,18 +156,20 @@ func (s *Service) rehearse(ctx context.Context, old, next *config.Config, ended 
 	case <-ctx.Done():
 		return nil, nil, errRehearsalsBusy
 	}
-	messages, missing, err := s.messages(ctx)
+	messages, missing, err := s.messages(ctx, o.Devices.Query())
 	if err != nil {
 		return nil, nil, err
 	} else if ctx.Err() != nil {
 		return nil, nil, errRehearsalsBusy
 	}
-	if err := memlimit.Reserve(ctx, "the preview", s.rehearsalMemory(old, next, len(messages))); err != nil {
+	if err := memlimit.Reserve(ctx, "the preview", s.rehearsalMemory(old, o.Config, len(messages))); err != nil {
 		return nil, nil, err
 	}
 	memlimit.Economize(ctx)
-	o := change.Options{Config: next, Commands: ended.deletions(""), Now: time.Now(), Messages: messages}
+	o.Now = time.Now()
+	o.Messages = messages
 	o.Served = s.Explainer.Served()
+	o.Classes = s.Explainer.CompiledClasses()
 	turns, err := newNetworkTurns()
 	if err != nil {
 		return nil, nil, err
@@ -311,9 +323,10 @@ func gapsOf(r *adminv1.Rehearsal) (warnings []string) {
 // valid replaces invalid UTF-8, which values from clients can contain and protocol buffers refuse.
 func valid(s string) string { return strings.ToValidUTF8(s, "\ufffd") }
 
-// messages returns the messages that the nodes remember, and the nodes whose messages are missing. Several
+// messages returns the remembered messages that match q, and the nodes whose messages are missing. Several
 // nodes usually receive the same message. So it asks one node at a time, and keeps one copy of each message.
-func (s *Service) messages(ctx context.Context) (all []change.Message, missing []string, err error) {
+func (s *Service) messages(ctx context.Context, q *lastseen.Query,
+) (all []change.Message, missing []string, err error) {
 	st, seed, places := s.Cluster.Status(), maphash.MakeSeed(), map[uint64]int{}
 	for i := range st.Members {
 		member, known := &st.Members[i], len(all)
@@ -321,7 +334,7 @@ func (s *Service) messages(ctx context.Context) (all []change.Message, missing [
 			continue
 		}
 		asking, release := memlimit.Step(ctx)
-		list, err := api.AskLastMessagesOf(asking, s.Backend, member, &lastseen.Query{All: true})
+		list, err := api.AskLastMessagesOf(asking, s.Backend, member, q)
 		release()
 		if errors.As(err, new(*memlimit.ShortageError)) {
 			return nil, nil, fmt.Errorf("node %s %w", member.Node.Name, err)

@@ -24,6 +24,7 @@ type planned struct {
 	ended     endedRecords
 	accounts  []access.Account
 	level     uint32
+	devices   change.Devices     // that the change can affect
 	clashes   []crosscheck.Clash // only the new ones
 	lost      [crosscheck.Losses]api.RecordList
 	guarded   [crosscheck.Losses]api.RecordList // lost, and the ended records with a name, a note or labels
@@ -46,7 +47,10 @@ func (s *Service) plan(now *State, next *Next) *planned {
 	}
 	p.next.Beside(p.records)
 	p.clashes = crosscheck.NewClashes(p.old, p.next, p.records)
-	p.findLosses()
+	p.devices = change.AffectedDevices(now.Config, next.Config)
+	if p.devices == nil { // A block leaves all records as they are.
+		p.findLosses()
+	}
 	return p
 }
 

@@ -44,11 +44,12 @@ type kind struct {
 
 // kinds sorts holders into kinds.
 type kinds struct {
-	all     map[kindKey]*kind
-	views   [2]storage.View
-	classes []*classify.Set
-	broken  bool // a class does not compile
-	now     config.Moment
+	all      map[kindKey]*kind
+	views    [2]storage.View
+	classes  []*classify.Set
+	compiled *classify.Set // Options.Classes
+	broken   bool          // a class does not compile
+	now      config.Moment
 	// trusts is set if the relay agent information of all messages counts as it is.
 	trusts bool
 
@@ -65,7 +66,7 @@ func (r *run) newKinds() *kinds {
 	}
 	k := &kinds{
 		all: map[kindKey]*kind{}, views: [2]storage.View{r.old.View(), r.next.View()}, trusts: true,
-		now: config.Moment(r.old.Now().Unix()),
+		now: config.Moment(r.old.Now().Unix()), compiled: r.Classes,
 	}
 	for _, v := range k.views {
 		c := v.Config()
@@ -89,7 +90,7 @@ func (k *kinds) compileClasses() bool {
 		if c != old && reflect.DeepEqual(classInputs(old), classInputs(c)) {
 			break
 		}
-		set, problems := classify.New(c)
+		set, problems := classify.NewAfter(k.compiled, c)
 		k.broken = k.broken || len(problems) > 0
 		k.classes = append(k.classes, set)
 	}

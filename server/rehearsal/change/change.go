@@ -6,6 +6,7 @@
 //	client.go            the known clients, and the messages that stand for them
 //	untouched.go         the links whose clients need not be played
 //	touched.go links.go  the prefixes, records and links that a change can affect
+//	blocks.go            the devices that a change of blocks can affect
 //	harm.go              the leases that are lost, and the clients without a router
 //	alike.go             the holders for which two examples are played
 //	risk.go              the leases that a change may end, and whose clients were not played
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
@@ -40,6 +42,10 @@ type Options struct {
 	Commands []storage.Command
 	// Messages are the last messages that the nodes remember. A client may have several.
 	Messages []Message
+	// Devices is the result of AffectedDevices. Other devices are neither played nor counted.
+	Devices Devices
+	// Classes are the compiled classes of the local node, which only save time. They may be nil.
+	Classes *classify.Set
 	// Served are the interfaces of the local node.
 	Served []dhcp.Ingress
 	// Continue is called between short batches of clients. If it returns false, the rest is not played.
@@ -163,6 +169,7 @@ func (r *run) setStages() error {
 		}
 		s, err := rehearsal.StageOn(state, rehearsal.Committing(choose(storage.ViewOf(state).Config())), r.At)
 		if err == nil {
+			s.Reuse(r.Classes)
 			s.Advance(r.Now)
 			c := s.View().Config()
 			r.classes = r.classes || len(c.Named)+len(c.ReservingTemplates) > 0
@@ -481,8 +488,8 @@ func (r *run) describeGroups() {
 	}
 }
 
-// Result is the forecast. Each known client outside of UntouchedLinks is counted once: in the Tally, in
-// Unserved, in NotPlayed or in Unheard.
+// Result is the forecast. Each known client of Options.Devices outside of UntouchedLinks is counted once: in
+// the Tally, in Unserved, in NotPlayed or in Unheard.
 type Result struct {
 	rehearsal.Tally
 	// Unserved is the number of clients that get nothing under either configuration.

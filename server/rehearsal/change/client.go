@@ -295,7 +295,7 @@ func (r *run) findLeases() {
 	v, seed := r.guide.View(), maphash.MakeSeed()
 	silent := map[*config.Link][]uint64{}
 	for l := range v.Leases(netip.Addr{}) {
-		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" {
+		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" || !r.Devices.Has(l.Client, l.CHAddr) {
 			continue
 		}
 		holder, h := r.holderOf(&l), holding{l.Addr, l.Client}
@@ -324,7 +324,8 @@ func (r *run) senders() []*client {
 	for _, m := range r.Messages {
 		r.goesOn() // Even a stopped rehearsal counts the clients.
 		c := &client{Message: m, Details: parser.Details(m.Message)}
-		if c.Client == "" { // The message is damaged, or gets no answer under any configuration.
+		isDamaged := c.Client == "" // Such a message gets no answer under any configuration.
+		if isDamaged || !r.Devices.Has(c.Client, c.Hardware) {
 			continue
 		}
 		c.device = r.deviceOf(keyOf(c.Hardware, c.Client, c.IsIPv6(), r.linkOf(c)))

@@ -18,7 +18,7 @@ type host struct {
 	sub *config.CompiledSubnet // nil for a global reservation without an address
 }
 
-// hosts yields the reservations, without those on untouched links.
+// hosts yields the reservations, without those on untouched links, and without the records of other devices.
 func (r *run) hosts(yield func(host) bool) {
 	conf := r.old.View().Config()
 	for _, sub := range conf.Subnets() {
@@ -35,7 +35,11 @@ func (r *run) hosts(yield func(host) bool) {
 			return
 		}
 	}
-	for record := range TouchedRecords(conf, r.old.View().Reservations(), r.untouched) {
+	records := TouchedRecords(conf, r.old.View().Reservations(), r.untouched)
+	if r.Devices != nil {
+		records = r.Devices.records(r.old.View().Reservations())
+	}
+	for record := range records {
 		in := conf.SubnetsFor(&record)
 		if len(in) > 0 && !r.untouched[in[0].Link] && !yield(host{config.FromRecord(&record), in[0]}) {
 			return
@@ -190,7 +194,8 @@ func (r *run) heard(clients []*client) map[hostKey]bool {
 	}
 	for l := range v.Leases(netip.Addr{}) {
 		r.goesOn()
-		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" || !matters(r.linkAt(l.Addr)) {
+		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" || !r.Devices.Has(l.Client, l.CHAddr) ||
+			!matters(r.linkAt(l.Addr)) {
 			continue
 		}
 		holder := r.holderOf(&l)
@@ -211,7 +216,11 @@ func (r *run) unheard(clients []*client) (all []*client) {
 	var parser lastseen.Parser
 	invented := map[*config.Link]int{} // A count of all links would depend on which of them are skipped.
 	for h := range r.hosts {
-		if r.goesOn(); heard == nil {
+		r.goesOn()
+		if !r.Devices.reserves(h.Reservation) {
+			continue
+		}
+		if heard == nil {
 			heard = r.heard(clients)
 		}
 		senders, d := h.senders(), &device{reason: NoMessage}

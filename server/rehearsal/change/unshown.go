@@ -177,7 +177,7 @@ func (u rules) classes() []string {
 // findValues finds the boot settings and the values of classes that the change replaces or removes. It
 // compares the configurations, because the clients that get these values may never have been heard.
 func (r *run) findValues() {
-	if r.old == nil {
+	if r.old == nil || r.Devices != nil { // A block has no values.
 		return
 	}
 	old, next, changes := r.old.View().Config(), r.next.View().Config(), r.classChanges()

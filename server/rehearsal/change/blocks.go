@@ -1,0 +1,111 @@
+package change
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"reflect"
+	"slices"
+
+	"port67/server/diag/lastseen"
+	"port67/storage/config"
+	"port67/storage/config/blocklist"
+	"port67/storage/lease"
+	"port67/storage/reservation"
+)
+
+// Devices is the set of devices that a change can affect. nil stands for all devices.
+type Devices map[blocklist.Identifier]bool
+
+// AffectedDevices returns the devices that next blocks or unblocks, if it differs from old in nothing but
+// blocks. A block is true only for its own device, so no other client can notice such a change. For any other
+// change, AffectedDevices returns nil. old may be nil.
+func AffectedDevices(old, next *config.Config) Devices {
+	if old == nil {
+		return nil
+	}
+	wasBlocks, was := splitBlocks(*old)
+	isBlocks, is := splitBlocks(*next)
+	if reflect.DeepEqual(wasBlocks, isBlocks) || !same(was, is) {
+		return nil
+	}
+	before, after := blocklist.All(old), blocklist.All(next)
+	changed := Devices{}
+	maps.Copy(changed, before)
+	maps.Copy(changed, after)
+	maps.DeleteFunc(changed, func(id blocklist.Identifier, _ bool) bool { return before[id] == after[id] })
+	return changed
+}
+
+// splitBlocks returns the blocks of c, and c without them.
+func splitBlocks(c config.Config) (blocks []config.Class, rest *config.Config) {
+	all := c.Classes
+	c.Classes = nil
+	for i := range all {
+		if blocklist.Is(&all[i]) {
+			blocks = append(blocks, all[i])
+		} else {
+			c.Classes = append(c.Classes, all[i])
+		}
+	}
+	return blocks, &c
+}
+
+// Has reports whether the client with a key and a hardware address is one of the devices.
+func (d Devices) Has(client lease.Key, hardware string) bool {
+	return d == nil || d[blocklist.Identifier{Value: hardware}] ||
+		d[blocklist.Identifier{Value: lease.GUIDOf(client, hardware)}] ||
+		d[blocklist.Identifier{IsDUID: true, Value: client.DUID()}]
+}
+
+// reserves reports whether a reservation may be for one of the devices.
+func (d Devices) reserves(r *config.Reservation) bool {
+	return d == nil ||
+		slices.ContainsFunc(r.Hardware, func(card []byte) bool { return d.Has("", string(card)) }) ||
+		slices.ContainsFunc(r.ClientID, func(id []byte) bool { return d.Has(lease.ClientIDKey(id), "") }) ||
+		slices.ContainsFunc(r.DUID, func(duid []byte) bool { return d.Has(lease.DUIDKey(duid), "") })
+}
+
+// records yields the records of the devices, which must not be nil.
+func (d Devices) records(all *reservation.Book) iter.Seq[reservation.Record] {
+	found := map[uint64]reservation.Record{}
+	for id := range d { //lint:sorted the result is sorted below
+		identity := reservation.CardIdentity([]byte(id.Value))
+		if id.IsDUID {
+			identity = reservation.DUIDIdentity(id.Value)
+		}
+		for _, r := range all.Having(identity) {
+			found[r.Number] = r
+		}
+	}
+	byNumber := func(a, b reservation.Record) int { return cmp.Compare(a.Number, b.Number) }
+	return slices.Values(slices.SortedFunc(maps.Values(found), byNumber))
+}
+
+// Signatures returns signatures of which each lease of the devices has one. d must not be nil.
+func (d Devices) Signatures() *lease.Signatures {
+	all := new(lease.Signatures)
+	for id := range d { //lint:sorted signatures are a set
+		all.Add(lease.OctetsSignature(id.Value))
+	}
+	return all
+}
+
+// searchedMax is the maximum number of devices in a search, whose results are limited.
+const searchedMax = 50
+
+// Query returns a query that finds the remembered messages of the devices.
+func (d Devices) Query() *lastseen.Query {
+	if d == nil || len(d) > searchedMax {
+		return &lastseen.Query{All: true}
+	}
+	q := new(lastseen.Query)
+	for id := range d { //lint:sorted the order of the identifiers does not affect a search
+		if id.IsDUID {
+			q.Clients = append(q.Clients, lease.DUIDKey([]byte(id.Value)))
+		} else {
+			q.Hardware = append(q.Hardware, id.Value)
+		}
+	}
+	return q
+}
