@@ -71,12 +71,12 @@ func (s *Service) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest
 	filter.Statuses = req.GetStatuses()
 	filter.Hostname = req.GetHostname()
 	api.AddSenders(ctx, s.Backend, &filter.Search)
-	return s.page(ctx, &filter, namesIn(s.Backend), s.Seek(ctx, &filter, from), size)
+	names := namesIn(s.Backend)
+	return s.page(ctx, names, s.matching(ctx, &filter, names, from), size)
 }
 
-// page collects the first size leases of all that match the filter.
-func (s *Service) page(ctx context.Context, filter *api.LeaseFilter, names reservationNames,
-	all iter.Seq[lease.Lease], size int,
+// page collects the first size leases of all.
+func (s *Service) page(ctx context.Context, names reservationNames, all iter.Seq[lease.Lease], size int,
 ) (*adminv1.ListLeasesResponse, error) {
 	var conf *config.Compiled
 	var now lease.Instant
@@ -85,16 +85,14 @@ func (s *Service) page(ctx context.Context, filter *api.LeaseFilter, names reser
 	resp := &adminv1.ListLeasesResponse{}
 	var last netip.Addr
 	for l := range all {
-		out := s.LeaseOf(&l, conf, now)
-		out.ReservationName = names.of(&l)
-		if !filter.Match(&l, out) {
-			continue
-		}
 		if len(resp.Leases) == size {
 			resp.NextPageToken = api.EncodePage(last.String())
 			break
 		}
-		resp.Leases, last = append(resp.Leases, out), l.Addr
+		out := s.LeaseOf(&l, conf, now)
+		out.ReservationName = names.of(&l)
+		resp.Leases = append(resp.Leases, out)
+		last = l.Addr
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package leases
 import (
 	"cmp"
 	"context"
+	"iter"
 	"net/netip"
 	"slices"
 
@@ -115,19 +116,13 @@ func (s *Service) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest
 		return nil, api.ErrField("order_by", "%q is not an order: use %s, optionally followed by desc",
 			req.GetOrderBy(), leaseOrders)
 	}
-	totals, brief := &adminv1.LeaseTotals{}, &adminv1.Lease{}
+	totals := &adminv1.LeaseTotals{}
 	var next lease.Lease
 	var batch []lease.Lease
 	var key, tie []byte
-	for next = range s.Seek(ctx, &filter, netip.Addr{}) {
+	for next = range s.matching(ctx, &filter, names, netip.Addr{}) {
 		l := &next
-		if brief.Status = adminv1.LeaseStatus(l.StatusAt(now)); !filter.Search.IsEmpty() {
-			searchedFields(brief, l, names)
-		}
-		if !filter.Match(l, brief) {
-			continue
-		}
-		countLease(totals, brief.GetStatus())
+		countLease(totals, adminv1.LeaseStatus(l.StatusAt(now)))
 		if ranking.Field != "end_time" {
 			key, tie = keyOf(key[:0], l), api.AddressKey(tie[:0], l.Addr)
 			ranking.Add(key, tie, next)
@@ -149,7 +144,7 @@ func (s *Service) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest
 // converted returns the given leases as one page. It fails only if ctx has ended.
 func (s *Service) converted(ctx context.Context, names reservationNames, list []lease.Lease,
 ) (*adminv1.ListLeasesResponse, error) {
-	return s.page(ctx, &api.LeaseFilter{}, names, slices.Values(list), len(list))
+	return s.page(ctx, names, slices.Values(list), len(list))
 }
 
 // rankByEnd adds leases to a ranking by the end_time that a page shows. The state alone does not have that
@@ -160,6 +155,25 @@ func (s *Service) rankByEnd(ctx context.Context, names reservationNames, r *api.
 	page, _ := s.converted(ctx, names, batch) // The caller notices that ctx has ended.
 	for i, l := range page.GetLeases() {
 		r.Add(api.TimeKey(nil, l.GetEndTime().GetSeconds()), api.AddressKey(nil, batch[i].Addr), batch[i])
+	}
+}
+
+// matching yields the leases that match a filter, beginning at an address.
+func (s *Service) matching(ctx context.Context, filter *api.LeaseFilter, names reservationNames,
+	from netip.Addr,
+) iter.Seq[lease.Lease] {
+	return func(yield func(lease.Lease) bool) {
+		now, brief := s.Clock(), &adminv1.Lease{}
+		var l lease.Lease // A variable of the loop would be allocated for each lease.
+		for l = range s.Seek(ctx, filter, from) {
+			brief.Status = adminv1.LeaseStatus(l.StatusAt(now))
+			if !filter.Search.IsEmpty() {
+				searchedFields(brief, &l, names)
+			}
+			if filter.Match(&l, brief) && !yield(l) {
+				return
+			}
+		}
 	}
 }
 

@@ -105,13 +105,14 @@ func Addresses(v storage.View, label, domain string) []netip.Addr {
 
 func (s *Basis) addresses(v storage.View, name string) []netip.Addr {
 	fixed := s.fixed(name)
-	if len(fixed) > 0 && len(s.config.ReservedName(name)) == 0 {
-		return fixed // The name of a node.
+	label := config.FirstLabel(name)
+	if _, isNode := s.node(label); isNode && len(fixed) > 0 && len(s.config.ReservedName(name)) == 0 {
+		return fixed
 	}
-	all := s.candidates(v, config.FirstLabel(name), sameNameMax)
+	all := s.candidates(v, label, sameNameMax)
 	var claims []claim
 	for i := range all {
-		if l := &all[i]; s.counts(l) && s.claimed(l, v.Lease) == name && !slices.Contains(fixed, l.Addr) {
+		if l := &all[i]; s.counts(l) && !slices.Contains(fixed, l.Addr) && s.claimed(l, v.Lease) == name {
 			claims = append(claims, claimOf(name, l))
 		}
 	}

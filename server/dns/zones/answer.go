@@ -148,7 +148,7 @@ func AsksForInnerName(message []byte) bool {
 
 // Code returns the mnemonic of a reply's response code, or "none" if there is no reply.
 func Code(reply []byte) string {
-	words := map[byte]string{
+	words := [16]string{
 		0: "NOERROR", 1: "FORMERR", 2: "SERVFAIL", 3: "NXDOMAIN", 4: "NOTIMP", 5: "REFUSED", 9: "NOTAUTH",
 	}
 	if len(reply) < 4 {
