@@ -335,7 +335,12 @@ func checkCentre(found map[string][]figures) (err error) {
 	}
 	for _, c := range comparisons() {
 		atMost(c.name, rowWait, waitMaxMs)
-		atMost(c.name, costOurs, c.ratioMax*median(c.name, costPeer))
+		if c.ratioMax > 0 {
+			atMost(c.name, costOurs, c.ratioMax*median(c.name, costPeer))
+		}
+		if c.costMaxMs > 0 {
+			atMost(c.name, costOurs, c.costMaxMs)
+		}
 	}
 	return err
 }

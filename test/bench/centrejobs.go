@@ -137,6 +137,8 @@ func (c *centre) find(ctx context.Context, m machine, command, arguments, key st
 // for a machine without a reservation, and avoids the last rack, which can have another domain.
 func (c *centre) awaitNames(ctx context.Context) error {
 	return lab.Poll(ctx, "a name", jobMax, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, time.Second) // A closed port does not refuse every query.
+		defer cancel()
 		return c.resolve(ctx, inRack(c.racks-2, leasesPerRack-1).name+".example.org.")
 	})
 }

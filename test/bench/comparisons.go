@@ -22,20 +22,21 @@ const (
 // smallChange is the name prefix of the comparisons, after inCentre.
 const smallChange = "small change: "
 
-// provisionedHosts is the number of hosts in the first file of a provisioning system.
-const provisionedHosts = 2000
-
-// comparison is a job whose limit is the cost of the same change in another server.
+// comparison is a job that is measured beside the same job in another server.
 type comparison struct {
 	job
-	peer     string
-	ratioMax float64
+	peer string
+	// The limits of the processor time: as a share of that of the peer, and in milliseconds. 0 is none.
+	ratioMax, costMaxMs float64
+	halfSize            bool // the data centre has half of its racks
 
-	fill      func(*centre, context.Context) error
+	fill      action
 	startPeer func(context.Context, options) (*peer, error)
-	// missing names what the peer needs and this run lacks, or returns "".
-	missing func(options) string
+	needs     string // the program of the peer; empty: the last release
 }
+
+// action is something that is done to a data centre.
+type action = func(*centre, context.Context) error
 
 // peer is the running server of a comparison.
 type peer struct {
@@ -44,6 +45,14 @@ type peer struct {
 }
 
 func comparisons() []comparison {
+	besideLastRelease := func(name string, fill, run action, limits comparison) comparison {
+		c := limits
+		c.job = job{name: smallChange + name, run: run, withCtl: true}
+		c.peer = "the last release"
+		c.fill = fill
+		c.startPeer = inLastRelease(fill, run)
+		return c
+	}
 	return []comparison{
 		{
 			job: job{
@@ -56,31 +65,54 @@ func comparisons() []comparison {
 			ratioMax:  0.5,
 			fill:      (*centre).fill,
 			startPeer: startKeaCentre,
-			missing: func(options) string {
-				if _, err := exec.LookPath("kea-dhcp4"); err != nil {
-					return "kea-dhcp4"
-				}
-				return ""
-			},
+			needs:     "kea-dhcp4",
 		},
 		{
-			job: job{
-				name:    smallChange + "sync adds one of 2,000 hosts",
-				run:     addHost(syncHosts),
-				withCtl: true,
-			},
+			job:       job{name: smallChange + "sync isc adds one of 2,000 hosts", run: syncISC().addHost, withCtl: true},
 			peer:      "import --apply of the last release",
 			ratioMax:  1,
-			fill:      provision(syncHosts),
-			startPeer: startImporter,
-			missing: func(opts options) string {
-				if opts.beside == "" {
-					return "-beside"
-				}
-				return ""
-			},
+			fill:      syncISC().fill,
+			startPeer: inLastRelease(importISC().fill, importISC().addHost),
+		},
+		besideLastRelease("sync kea adds one of 2,000 hosts with classes", syncKea().fill, syncKea().addHost,
+			comparison{ratioMax: 0.33}),
+		besideLastRelease("sync kea finds no change", syncKea().fill, syncKea().follow, comparison{costMaxMs: 300}),
+		besideLastRelease("block add", (*centre).fill, (*centre).blockDevice,
+			comparison{costMaxMs: 300, halfSize: true}),
+		besideLastRelease("lease list --search finds one lease", (*centre).fill, (*centre).searchLease,
+			comparison{halfSize: true}),
+		{
+			job:       job{name: smallChange + "10,000 DNS queries", run: (*centre).askForNames, runs: 1},
+			peer:      "dnsmasq",
+			ratioMax:  1.5,
+			halfSize:  true,
+			fill:      (*centre).serveNames,
+			startPeer: startDnsmasq,
+			needs:     "dnsmasq",
 		},
 	}
+}
+
+// missing names what the peer needs and this run lacks, or returns "".
+func (c comparison) missing(opts options) string {
+	if c.needs == "" && opts.beside == "" {
+		return "-beside"
+	}
+	if _, err := exec.LookPath(c.needs); c.needs != "" && err != nil {
+		return c.needs
+	}
+	return ""
+}
+
+// describeLimit returns the limit for the table.
+func (c comparison) describeLimit() string {
+	switch {
+	case c.ratioMax > 0:
+		return fmt.Sprint(c.ratioMax)
+	case c.costMaxMs > 0:
+		return fmt.Sprint(c.costMaxMs, " ms")
+	}
+	return "-"
 }
 
 // measureComparisons adds the rounds of the selected comparisons to found.
@@ -108,6 +140,9 @@ func measureComparisons(ctx context.Context, opts options, found map[string][]fi
 
 // compare alternates between the servers, so that a change in the speed of the machine affects both.
 func (c comparison) compare(ctx context.Context, opts options) (rounds []figures, err error) {
+	if c.halfSize {
+		opts.racks /= 2
+	}
 	node, err := startCentre(ctx, opts, opts.racks, c.fill)
 	if err != nil {
 		return nil, err
@@ -146,12 +181,12 @@ func (c comparison) compare(ctx context.Context, opts options) (rounds []figures
 
 // comparisonTable returns the table of the small changes.
 func comparisonTable(found map[string][]figures) table.Writer {
-	t := newTable("change", "Port67, ms", "peer", "peer, ms", "ratio", "limit", "longest wait, ms")
+	t := newTable("job", "Port67, ms", "peer", "peer, ms", "ratio", "limit", "longest wait, ms")
 	for _, c := range comparisons() {
 		if rounds := found[inCentre+c.name]; len(rounds) > 0 {
 			t.AppendRow(table.Row{
 				strings.TrimPrefix(c.name, smallChange), costText(rounds, costOurs), c.peer, costText(rounds, costPeer),
-				costSeries(rounds, costOurs).ratio(costSeries(rounds, costPeer)), fmt.Sprint(c.ratioMax),
+				costSeries(rounds, costOurs).ratio(costSeries(rounds, costPeer)), c.describeLimit(),
 				costText(rounds, rowWait),
 			})
 		}
@@ -215,9 +250,7 @@ func (s *site) configureRacks(dns string) error {
 	for rack := range s.racks {
 		var hosts []string
 		for i := range reservedPerRack {
-			m := inRack(rack, i)
-			hosts = append(hosts,
-				fmt.Sprintf(`{"hw-address": %q, "ip-address": %q, "hostname": %q}`, m.hardware, m.address, m.name))
+			hosts = append(hosts, inRack(rack, i).keaHost())
 		}
 		options := ""
 		if rack == s.racks-1 {
@@ -227,7 +260,7 @@ func (s *site) configureRacks(dns string) error {
 %[4]s "reservations": [%[5]s]}`,
 			2+rack, siteNetwork(rack), 10+reservedPerRack, options, strings.Join(hosts, ","))
 	}
-	return writeKeaConfig(s.node, false, "", subnets.String())
+	return writeKeaConfig(s.node, serverOptions{}, "", subnets.String())
 }
 
 // reloadRacks returns Kea's processor time for the change of one DNS server. Kea must have kept its leases.
@@ -241,102 +274,56 @@ func (s *site) reloadRacks(ctx context.Context, dns string) (time.Duration, erro
 	if err := s.configureRacks(dns); err != nil {
 		return 0, err
 	}
-	before, err := awaitQuiet(ctx, pid)
-	if err != nil {
-		return 0, err
-	}
-	if _, err := s.askKea("config-reload", map[string]string{}); err != nil {
-		return 0, err
-	}
-	after, err := awaitQuiet(ctx, pid)
+	used, err := processorTimeFor(ctx, pid, func() error {
+		_, err := s.askKea("config-reload", map[string]string{})
+		return err
+	})
 	if err != nil {
 		return 0, err
 	}
 	leases, err := s.askKea("statistic-get",
 		map[string]string{"name": fmt.Sprintf("subnet[%d].assigned-addresses", 1+s.racks)})
-	return after - before, errors.Join(err, expect(leases, fmt.Sprintf("[ [ %d,", leasesPerRack)))
+	return used, errors.Join(err, expect(leases, fmt.Sprintf("[ [ %d,", leasesPerRack)))
 }
 
-// follower makes a node serve the file of a provisioning system.
-type follower func(ctx context.Context, c *centre, file string) error
-
-func syncHosts(ctx context.Context, c *centre, file string) error {
-	site := filepath.Join(c.lab.Dir(), "site.yaml")
-	args := []string{"sync", "isc", "--site", site, "--state", filepath.Join(c.lab.Dir(), "sync")}
-	if c.hosts == provisionedHosts {
-		args = append(args, "--accept")
-		const own = "subnets:\n  - {prefix: 10.67.0.0/16, name: servers}\n"
-		if err := os.WriteFile(site, []byte(own), 0o600); err != nil {
-			return err
-		}
-	}
-	_, err := c.ctlWithFile(ctx, file, args...)
-	return err
-}
-
-func importHosts(ctx context.Context, c *centre, file string) error {
-	_, err := c.ctlWithFile(ctx, file, "import", "isc", "--apply", "--yes")
-	return err
-}
-
-// startImporter starts a node of the last release, which follows the file with import --apply.
-func startImporter(ctx context.Context, opts options) (*peer, error) {
-	opts.bin = opts.beside
-	c, err := startCentre(ctx, opts, opts.racks, provision(importHosts))
+// processorTimeFor returns the processor time that a server needs for an action, until it is quiet again.
+func processorTimeFor(ctx context.Context, pid int, act func() error) (time.Duration, error) {
+	before, err := awaitQuiet(ctx, pid)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	change := func(ctx context.Context) (time.Duration, error) {
-		used, _, err := job{run: addHost(importHosts), withCtl: true}.alone(ctx, c)
-		return used, err
+	if err := act(); err != nil {
+		return 0, err
 	}
-	return &peer{change, c.stop}, nil
+	after, err := awaitQuiet(ctx, pid)
+	return after - before, err
 }
 
-// provisioned returns a host of the provisioning system. Further hosts are spread over the same racks.
-func provisioned(i int) machine {
-	const racks = provisionedHosts / reservedPerRack
-	return inRack(i%racks, i/racks)
-}
-
-// dhcpdConfig returns a file for ISC dhcpd with that number of hosts.
-func dhcpdConfig(hosts int) string {
-	var text strings.Builder
-	text.WriteString("authoritative;\ndefault-lease-time 86400;\nmax-lease-time 86400;\n" +
-		"subnet 10.67.0.0 netmask 255.255.0.0 { range 10.67.16.0 10.67.255.250; }\n")
-	for rack := range provisionedHosts / reservedPerRack {
-		fmt.Fprintf(&text, "subnet %[1]s.0 netmask 255.255.255.0 { option routers %[1]s.1; }\n", siteNetwork(rack))
-	}
-	for i := range hosts {
-		m := provisioned(i)
-		fmt.Fprintf(&text, "host %s {\n  hardware ethernet %s;\n  fixed-address %s;\n  option host-name %[1]q;\n"+
-			"  filename \"pxelinux.0\";\n  next-server 10.67.0.100;\n}\n", m.name, m.hardware, m.address)
-	}
-	return text.String()
-}
-
-// provision returns the step that gives a node the first file. Then all hosts ask for their addresses.
-func provision(follow follower) func(*centre, context.Context) error {
-	return func(c *centre, ctx context.Context) error {
-		c.hosts = provisionedHosts
-		if err := follow(ctx, c, dhcpdConfig(c.hosts)); err != nil {
-			return err
+// inLastRelease returns a function that starts a node of the last release, which does a job.
+func inLastRelease(fill, run action) func(context.Context, options) (*peer, error) {
+	return func(ctx context.Context, opts options) (*peer, error) {
+		opts.bin = opts.beside
+		c, err := startCentre(ctx, opts, opts.racks, fill)
+		if err != nil {
+			return nil, err
 		}
-		var all []machine
-		for i := range c.hosts {
-			all = append(all, provisioned(i))
+		change := func(ctx context.Context) (time.Duration, error) {
+			used, _, err := job{run: run, withCtl: true}.alone(ctx, c)
+			return used, err
 		}
-		return c.ask(all...)
+		return &peer{change, c.stop}, nil
 	}
 }
 
-// addHost returns a job that adds one host to the file. The host must get its address at once.
-func addHost(follow follower) func(*centre, context.Context) error {
-	return func(c *centre, ctx context.Context) error {
-		c.hosts++
-		if err := follow(ctx, c, dhcpdConfig(c.hosts)); err != nil {
-			return err
-		}
-		return c.ask(provisioned(c.hosts - 1))
-	}
+// blockDevice blocks a machine that has a lease, and no reservation.
+func (c *centre) blockDevice(ctx context.Context) error {
+	m := inRack(c.rack(), leasesPerRack-2)
+	result, err := c.ctl(ctx, "block", "add", m.hardware, "--yes")
+	return errors.Join(err, expect(result, "blocked, revision"))
+}
+
+func (c *centre) searchLease(ctx context.Context) error {
+	m := inRack(c.rack(), leasesPerRack-1)
+	list, err := c.ctl(ctx, "lease", "list", "--search", m.name)
+	return errors.Join(err, expect(list, m.hardware, m.address))
 }

@@ -154,13 +154,18 @@ const six = "DHCPv6: "
 
 // subjects returns all subjects. Those of the page come first, with the usual deployment at their head.
 func subjects() []subject {
-	pair, single := starter(2, false, startKea), starter(1, false, startKea)
+	pair := starter(serverOptions{pair: true}, startKea)
+	pair6 := starter(serverOptions{pair: true, six: true}, startKea)
+	single := starter(serverOptions{}, startKea)
+	single6 := starter(serverOptions{six: true}, startKea)
+	isc := starter(serverOptions{}, startDhcpd)
+	isc6 := starter(serverOptions{six: true}, startDhcpd)
 	return []subject{
 		{name: "three nodes", commit: "majority, synced", start: startCluster(3, broadcast)},
 		{name: keaPair, commit: "partner's memory", start: pair, needs: "kea-dhcp4"},
 		{name: keaSingle, commit: "written, not synced", start: single, needs: "kea-dhcp4"},
 		{name: six + "three nodes", commit: "majority, synced", start: startCluster6(3, multicast)},
-		{name: six + keaPair, commit: "partner's memory", start: starter(2, true, startKea), needs: "kea-dhcp6"},
+		{name: six + keaPair, commit: "partner's memory", start: pair6, needs: "kea-dhcp6"},
 		{name: "three nodes" + inFailovers, start: startCluster(3, broadcast)},
 		{name: "three nodes" + besideFailovers, start: withBeside(startCluster(3, broadcast))},
 		{name: six + "three nodes" + inFailovers, start: startCluster6(3, multicast)},
@@ -182,11 +187,10 @@ func subjects() []subject {
 		{extra: true, name: "five nodes, " + limited + " each", start: withQuota(startCluster(5, broadcast))},
 		{extra: true, name: blind, commit: "forgotten", start: startBlind},
 		{extra: true, name: syncing, start: startSyncing, waits: true},
-		{extra: true, name: dhcpd, commit: "synced", start: starter(1, false, startDhcpd), needs: "dhcpd"},
+		{extra: true, name: dhcpd, commit: "synced", start: isc, needs: "dhcpd"},
 		{extra: true, name: six + "one node", commit: "synced", start: startCluster6(1, toOne6)},
-		{extra: true, name: six + keaSingle, commit: "written, not " +
-			"synced", start: starter(1, true, startKea), needs: "kea-dhcp6"},
-		{extra: true, name: six + dhcpd, commit: "synced", start: starter(1, true, startDhcpd), needs: "dhcpd"},
+		{extra: true, name: six + keaSingle, commit: "written, not synced", start: single6, needs: "kea-dhcp6"},
+		{extra: true, name: six + dhcpd, commit: "synced", start: isc6, needs: "dhcpd"},
 	}
 }
 
@@ -277,7 +281,9 @@ func kept(file string) (map[string][]figures, error) {
 // losses would be blamed on the server. The large site and the data centre do not need this setting of the
 // whole machine.
 func widenSockets(opts options) (restore func() error, err error) {
-	if !slices.ContainsFunc(subjects(), func(s subject) bool { return opts.wants(s) && s.site == nil }) {
+	hasRate := slices.ContainsFunc(subjects(), func(s subject) bool { return opts.wants(s) && s.site == nil })
+	hasPeak := slices.ContainsFunc(peaks(), func(p peak) bool { return opts.wants(p.subject) })
+	if !hasRate && !hasPeak {
 		return func() error { return nil }, nil
 	}
 	const file = "/proc/sys/net/core/rmem_default"

@@ -11,25 +11,28 @@ import (
 	"port67/test/lab"
 )
 
-// starter returns a function that starts count instances of another server, for one protocol. The load goes
-// to the first instance.
-func starter(count int, six bool, start func(context.Context, *lab.Node, serverOptions) error,
-) starterFunc {
+// starter returns a function that starts one instance of another server, or a pair. The load goes to the
+// first instance.
+func starter(o serverOptions, start func(context.Context, *lab.Node, serverOptions) error) starterFunc {
 	return func(ctx context.Context, _ options) (*testbed, error) {
-		l, err := lab.New(ctx, lab.Options{Nodes: count, Members: -1, IPv6: six})
+		count := 1
+		if o.pair {
+			count = 2
+		}
+		l, err := lab.New(ctx, lab.Options{Nodes: count, Members: -1, IPv6: o.six})
 		if err != nil {
 			return nil, err
 		}
 		aim := toOne
-		if six {
+		if o.six {
 			aim = toOne6
 		}
-		b, err := newBed(ctx, l, six, aim)
+		b, err := newBed(ctx, l, o.six, aim)
 		if err != nil {
 			return nil, err
 		}
 		for _, n := range l.Nodes() {
-			if err := start(ctx, n, serverOptions{six: six, pair: count == 2}); err != nil {
+			if err := start(ctx, n, o); err != nil {
 				return nil, errors.Join(err, l.Close())
 			}
 		}
@@ -42,6 +45,8 @@ type serverOptions struct {
 	six    bool
 	pair   bool   // the partner server also gets every lease
 	timers string // of a Kea pair; empty: keaTimers
+	// patient is true if Kea queues all messages. With its default queue, it drops most of a large burst.
+	patient bool
 }
 
 // The timers of a Kea pair: its defaults, and ones that take over without waiting for unanswered clients.
@@ -80,7 +85,7 @@ func startKea(_ context.Context, n *lab.Node, o serverOptions) error {
 		}
 		hooks = h
 	}
-	if err := writeKeaConfig(n, o.six, hooks, ""); err != nil {
+	if err := writeKeaConfig(n, o, hooks, ""); err != nil {
 		return err
 	}
 	if o.six {
@@ -93,28 +98,32 @@ func keaFolder(n *lab.Node) string { return filepath.Join(n.Dir, "kea") }
 
 // writeKeaConfig writes Kea's configuration. Each of the further keys ends with a comma, and each of the
 // further subnets begins with a comma.
-func writeKeaConfig(n *lab.Node, six bool, keys, subnets string) error {
+func writeKeaConfig(n *lab.Node, o serverOptions, keys, subnets string) error {
 	dir := keaFolder(n)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	version, listens := 4, "eth0"
 	subnet := `{"id": 1, "subnet": "10.64.0.0/10", "pools": [{"pool": "10.80.0.0-10.127.255.250"}]}`
-	if six { // Kea receives unicasts only on addresses that its configuration lists.
+	if o.six { // Kea receives unicasts only on addresses that its configuration lists.
 		version, listens = 6, "eth0/"+addr6(n).String()
 		subnet = `{"id": 1, "subnet": "2001:db8:67::/64", "pools": [{"pool": "2001:db8:67:0:1::/80"}],
 "pd-pools": [{"prefix": "3fff:800::", "prefix-len": 24, "delegated-len": 56}]}`
 		keys += `"server-id": {"type": "LL", "persist": false},` // Otherwise Kea needs a folder for its DUID.
 	}
+	queue := 64
+	if o.patient {
+		queue = 0
+	}
 	text := fmt.Sprintf(`{"Dhcp%[1]d": {
 "interfaces-config": {"interfaces": ["%[2]s"]},
 "control-socket": {"socket-type": "unix", "socket-name": "%[3]s/ctl"},
 "lease-database": {"type": "memfile", "persist": true, "name": "%[3]s/leases.csv"},
-"multi-threading": {"enable-multi-threading": true, "thread-pool-size": 2, "packet-queue-size": 64},
+"multi-threading": {"enable-multi-threading": true, "thread-pool-size": 2, "packet-queue-size": %[6]d},
 "valid-lifetime": 3600, %[4]s
 "subnet%[1]d": [%[5]s],
 "loggers": [{"name": "kea-dhcp%[1]d", "severity": "ERROR", "output_options": [{"output": "%[3]s/log"}]}]
-}}`, version, listens, dir, keys, subnet+subnets)
+}}`, version, listens, dir, keys, subnet+subnets, queue)
 	return os.WriteFile(filepath.Join(dir, "kea.conf"), []byte(text), 0o600)
 }
 

@@ -84,7 +84,7 @@ func (p failingPair) failOver(ctx context.Context, opts options) (pause time.Dur
 	go func() { ran <- c.run(during, pairRate*int(lasts.Seconds()), pairRate, 0) }()
 	wallclock.Sleep(ctx, faultAfter)
 	struck := time.Now()
-	err = fallSilent(ctx, b.lab.Node(active))
+	_, err = b.lab.Node(active).Exec(ctx, "ip", "link", "set", "eth0", "down")
 	if err := errors.Join(err, <-ran); err != nil {
 		return 0, err
 	}
@@ -93,15 +93,6 @@ func (p failingPair) failOver(ctx context.Context, opts options) (pause time.Dur
 		acked = append(acked, c.clients[i].began+c.clients[i].waited)
 	}
 	return longestPause(acked, struck.Sub(c.began), lasts), nil
-}
-
-// fallSilent takes the link of a machine down. It also kills a node of Port67, which would still reach the local
-// folder that stands for the share.
-func fallSilent(ctx context.Context, n *lab.Node) error {
-	if _, err := n.Exec(ctx, "ip", "link", "set", "eth0", "down"); err != nil || !n.Running() {
-		return err
-	}
-	return n.Kill()
 }
 
 // startArbitrated starts two nodes with a folder as their arbiter. The follower waits longer before it takes
@@ -133,7 +124,7 @@ func startArbitrated(ctx context.Context, opts options) (b *testbed, leader int,
 // startKeaPair returns a function that starts a hot-standby pair with these timers.
 func startKeaPair(timers string) func(context.Context, options) (*testbed, int, error) {
 	return func(ctx context.Context, opts options) (*testbed, int, error) {
-		b, err := starter(2, false, func(ctx context.Context, n *lab.Node, o serverOptions) error {
+		b, err := starter(serverOptions{pair: true}, func(ctx context.Context, n *lab.Node, o serverOptions) error {
 			o.timers = timers
 			return startKea(ctx, n, o)
 		})(ctx, opts)

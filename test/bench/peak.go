@@ -5,18 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// The figures of a peak.
+// The figures of a peak, and the suffixes of their names for the peers.
 const (
-	peakRate       = "clients per second"
-	peakCost       = "µs per client"
-	peakRateBeside = "clients per second of the last release"
-	peakCostBeside = "µs per client of the last release"
+	peakRate, peakCost   = "clients per second", "µs per client"
+	ofLastRelease, ofKea = " of the last release", " of Kea"
 )
 
 const (
@@ -26,67 +23,78 @@ const (
 	// and no queue overflows.
 	underWay = 1024
 	// Each round gives each server peakTurns turns of peakTurn. The turns are short, so that a change in the
-	// speed of the machine affects both servers.
+	// speed of the machine affects all servers.
 	peakTurns = 8
 	peakTurn  = time.Second
 )
 
-// peaks returns the subjects whose peak is compared with that of the last release.
-func peaks() []subject {
-	return []subject{
-		{name: atPeak + "one node", start: startCluster(1, toOne)},
-		{name: atPeak + "three nodes", start: startCluster(3, broadcast)},
+// peak is a subject whose processor time per client is compared with that of the last release, and of one
+// Kea of the same protocol.
+type peak struct {
+	subject
+	six bool
+}
+
+func peaks() []peak {
+	return []peak{
+		{subject{name: atPeak + "one node", start: startCluster(1, toOne)}, false},
+		{subject{name: atPeak + "three nodes", start: startCluster(3, broadcast)}, false},
+		{subject{name: atPeak + six + "one node", start: startCluster6(1, toOne6)}, true},
+		{subject{name: atPeak + six + "three nodes", start: startCluster6(3, multicast)}, true},
 	}
 }
 
 // measurePeaks adds the turns of the selected peaks to found.
 func measurePeaks(ctx context.Context, opts options, found map[string][]figures) error {
-	for _, s := range peaks() {
-		if opts.beside == "" || !opts.wants(s) {
+	for _, p := range peaks() {
+		if opts.beside == "" || !opts.wants(p.subject) {
 			continue
 		}
-		turns, err := alternate(ctx, s, opts)
+		turns, err := p.alternate(ctx, opts)
 		if err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
+			return fmt.Errorf("%s: %w", p.name, err)
 		}
-		found[s.name] = append(found[s.name], turns...)
+		found[p.name] = append(found[p.name], turns...)
 	}
 	return keep(found, opts.keep)
 }
 
-// alternate saturates a subject and the same subject of the last release in turn.
-func alternate(ctx context.Context, s subject, opts options) (turns []figures, err error) {
-	ours, err := startQueue(ctx, s.start, opts)
-	if err != nil {
-		return nil, err
+// alternate saturates the subject and its peers in turn.
+func (p peak) alternate(ctx context.Context, opts options) (turns []figures, err error) {
+	starters := []starterFunc{
+		p.start,
+		withBeside(p.start),
+		starter(serverOptions{six: p.six, patient: true}, startKea),
 	}
-	defer func() { err = errors.Join(err, ours.stop()) }()
-	theirs, err := startQueue(ctx, withBeside(s.start), opts)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, theirs.stop()) }()
-	profiled := profileAll(ctx, ours.bed.nodes, opts)
-	for turn := range opts.rounds * peakTurns {
-		order := []*queue{ours, theirs}
-		if turn%2 == 1 {
-			slices.Reverse(order)
+	var queues []*queue
+	defer func() {
+		for _, q := range queues {
+			err = errors.Join(err, q.stop())
 		}
-		for _, q := range order {
-			if err := q.saturate(); err != nil {
+	}()
+	for _, start := range starters {
+		q, err := startQueue(ctx, start, opts)
+		if err != nil {
+			return nil, err
+		}
+		queues = append(queues, q)
+	}
+	profiled := profileAll(ctx, queues[0].bed.nodes, opts)
+	for turn := range opts.rounds * peakTurns {
+		for i := range queues {
+			if err := queues[(turn+i)%len(queues)].saturate(); err != nil {
 				return nil, err
 			}
 		}
-		if opts.verbose {
-			fmt.Printf("%s: %.0f/s and %.0f µs; last release %.0f/s and %.0f µs\n",
-				s.name, ours.rate, ours.micros, theirs.rate, theirs.micros)
+		var f figures
+		for i, whose := range []string{"", ofLastRelease, ofKea} {
+			f.Costs = append(f.Costs, cost{peakRate + whose, queues[i].rate}, cost{peakCost + whose, queues[i].micros})
 		}
-		turns = append(turns, figures{Costs: []cost{
-			{peakRate, ours.rate},
-			{peakCost, ours.micros},
-			{peakRateBeside, theirs.rate},
-			{peakCostBeside, theirs.micros},
-		}})
+		if opts.verbose {
+			fmt.Printf("%s: %.0f/s and %.0f µs; last release %.0f/s and %.0f µs; Kea %.0f/s and %.0f µs\n", p.name,
+				queues[0].rate, queues[0].micros, queues[1].rate, queues[1].micros, queues[2].rate, queues[2].micros)
+		}
+		turns = append(turns, f)
 	}
 	return turns, profiled()
 }
@@ -96,6 +104,7 @@ type queue struct {
 	bed   *testbed
 	crowd *crowd // only its socket and its dialect are used
 	next  uint32 // the number of the next client
+	pids  []int  // of the servers
 
 	// The clients per second in the last turn, and the processor time of all nodes per client.
 	rate, micros float64
@@ -106,18 +115,40 @@ func startQueue(ctx context.Context, start starterFunc, opts options) (*queue, e
 	if err != nil {
 		return nil, err
 	}
-	c, err := openCrowd(bed)
-	if err != nil {
+	q := &queue{bed: bed}
+	for _, n := range bed.nodes {
+		q.pids = append(q.pids, n.PID())
+	}
+	if len(bed.nodes) == 0 {
+		pid, err := keaPID(bed.lab.Node(1))
+		if err != nil {
+			return nil, errors.Join(err, bed.stop())
+		}
+		q.pids = []int{pid}
+	}
+	if q.crowd, err = openCrowd(bed); err != nil {
 		return nil, errors.Join(err, bed.stop())
 	}
-	return &queue{bed: bed, crowd: c}, nil
+	return q, nil
+}
+
+// processorTime returns the time that all servers have used.
+func (q *queue) processorTime() (sum time.Duration, err error) {
+	for _, pid := range q.pids {
+		used, err := processorTime(pid)
+		if err != nil {
+			return 0, err
+		}
+		sum += used
+	}
+	return sum, nil
 }
 
 func (q *queue) stop() error { return errors.Join(q.crowd.conn.Close(), q.bed.stop()) }
 
 // saturate plays one turn.
 func (q *queue) saturate() error {
-	before, err := cpuTimes(q.bed.nodes)
+	before, err := q.processorTime()
 	if err != nil {
 		return err
 	}
@@ -125,16 +156,12 @@ func (q *queue) saturate() error {
 	if err != nil {
 		return err
 	}
-	after, err := cpuTimes(q.bed.nodes)
+	after, err := q.processorTime()
 	if err != nil {
 		return err
 	}
-	var used time.Duration
-	for i := range after {
-		used += after[i] - before[i]
-	}
 	q.rate = float64(inTurn) / peakTurn.Seconds()
-	q.micros = float64(used.Microseconds()) / float64(max(1, bound))
+	q.micros = float64((after - before).Microseconds()) / float64(max(1, bound))
 	return nil
 }
 
@@ -183,15 +210,19 @@ func (q *queue) serve(end time.Time) (bound, inTurn int, err error) {
 
 // peakTable returns the table of the peaks.
 func peakTable(found map[string][]figures) table.Writer {
-	t := newTable("server", "clients/s", "ratio to the last release", "µs per client", "ratio to the last release")
-	for _, s := range peaks() {
-		if turns := found[s.name]; len(turns) > 0 {
-			t.AppendRow(table.Row{
-				s.name[len(atPeak):],
-				costText(turns, peakRate), costSeries(turns, peakRate).ratio(costSeries(turns, peakRateBeside)),
-				costText(turns, peakCost), costSeries(turns, peakCost).ratio(costSeries(turns, peakCostBeside)),
-			})
+	t := newTable("server", "µs per client", "÷ last release", "÷ one Kea", "clients/s", "÷ last release", "÷ one Kea")
+	for _, p := range peaks() {
+		turns := found[p.name]
+		if len(turns) == 0 {
+			continue
 		}
+		row := table.Row{p.name[len(atPeak):]}
+		for _, what := range []string{peakCost, peakRate} {
+			ours := costSeries(turns, what)
+			row = append(row, costText(turns, what),
+				ours.ratio(costSeries(turns, what+ofLastRelease)), ours.ratio(costSeries(turns, what+ofKea)))
+		}
+		t.AppendRow(row)
 	}
 	return t
 }

@@ -56,7 +56,11 @@ func (s *site) ofKea(ctx context.Context) error {
 }
 
 func keaPID(n *lab.Node) (int, error) {
-	text, err := os.ReadFile(filepath.Join(keaFolder(n), "kea.kea-dhcp4.pid"))
+	files, _ := filepath.Glob(filepath.Join(keaFolder(n), "kea.kea-dhcp?.pid")) // The pattern is valid.
+	if len(files) != 1 {
+		return 0, fmt.Errorf("%s has %d files with Kea's process ID, want one", keaFolder(n), len(files))
+	}
+	text, err := os.ReadFile(files[0])
 	if err != nil {
 		return 0, err
 	}
@@ -76,7 +80,7 @@ func (s *site) configureKea(dns string) error {
 	}
 	keys := fmt.Sprintf(`"hooks-libraries": [{"library": "%s/libdhcp_lease_cmds.so"}],
 "option-data": [{"name": "domain-name-servers", "data": "%s"}],`, hooks, dns)
-	return writeKeaConfig(s.node, false, keys, subnets.String())
+	return writeKeaConfig(s.node, serverOptions{}, keys, subnets.String())
 }
 
 func (s *site) reloadKea(dns string) error {
