@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -64,30 +63,20 @@ const leaseColumns = "address status client hardware_address hostname subnet res
 
 // writeLeaseTable writes leases as CSV.
 func writeLeaseTable(w io.Writer, leases []*adminv1.Lease) error {
-	columns := (&adminv1.Lease{}).ProtoReflect().Descriptor().Fields()
-	rows := make([][]string, 1+len(leases))
-	for name := range strings.FieldsSeq(leaseColumns) {
-		fd := columns.ByTextName(name)
-		rows[0] = append(rows[0], name)
-		for j, l := range leases {
-			cell := ""
-			if m := l.ProtoReflect(); !fd.HasPresence() || m.Has(fd) {
-				cell = cellOf(apijson.Value(fd, m.Get(fd)))
+	fields := (&adminv1.Lease{}).ProtoReflect().Descriptor().Fields()
+	names := strings.Fields(leaseColumns)
+	rows := [][]string{names}
+	for _, l := range leases {
+		m := l.ProtoReflect()
+		row := make([]string, len(names))
+		for i, name := range names {
+			if fd := fields.ByTextName(name); !fd.HasPresence() || m.Has(fd) {
+				row[i] = fmt.Sprint(apijson.Plain(fd, m.Get(fd)))
 			}
-			rows[j+1] = append(rows[j+1], cell)
 		}
+		rows = append(rows, row)
 	}
 	return csvfile.Write(w, rows)
-}
-
-// cellOf returns a value without the quotes that it has in JSON.
-func cellOf(v any) string {
-	text := fmt.Sprintf("%s", v)
-	var s string
-	if json.Unmarshal([]byte(text), &s) != nil {
-		return text
-	}
-	return s
 }
 
 // exportKeaLeases returns the command that exports leases as a Kea memfile.

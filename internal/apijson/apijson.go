@@ -60,24 +60,33 @@ func appendValue(b []byte, fd protoreflect.FieldDescriptor, v protoreflect.Value
 
 // Value converts a value to JSON text (json.RawMessage). A message is returned unchanged.
 func Value(fd protoreflect.FieldDescriptor, v protoreflect.Value) any {
+	plain := Plain(fd, v)
+	if m, isMessage := plain.(protoreflect.Message); isMessage {
+		return m
+	}
+	return Scalar(plain)
+}
+
+// Plain returns the string, bool or number that stands for a value in JSON. A message is returned unchanged.
+func Plain(fd protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	switch fd.Kind() {
 	case protoreflect.MessageKind:
 		switch m := v.Message().Interface().(type) {
 		case *timestamppb.Timestamp:
-			return Scalar(m.AsTime().Format(time.RFC3339))
+			return m.AsTime().Format(time.RFC3339)
 		case *durationpb.Duration:
-			return Scalar(strconv.FormatFloat(m.AsDuration().Seconds(), 'f', -1, 64) + "s")
+			return strconv.FormatFloat(m.AsDuration().Seconds(), 'f', -1, 64) + "s"
 		}
 		return v.Message()
 	case protoreflect.EnumKind:
 		if e := fd.Enum().Values().ByNumber(v.Enum()); e != nil {
-			return Scalar(string(e.Name()))
+			return string(e.Name())
 		}
-		return Scalar(int32(v.Enum()))
+		return int32(v.Enum())
 	case protoreflect.BytesKind:
-		return Scalar(base64.StdEncoding.EncodeToString(v.Bytes()))
+		return base64.StdEncoding.EncodeToString(v.Bytes())
 	}
-	return Scalar(v.Interface())
+	return v.Interface()
 }
 
 // Scalar returns v as JSON text; v is a string, a bool or an integer.

@@ -17,10 +17,10 @@ const guard = "'"
 
 // Cell returns a text as it is after being written to a table and read back: without surrounding white space,
 // and with Unix line ends.
-func Cell(words string) string { return textfile.Trim(lineEnds.Replace(words)) }
-
-// lineEnds converts line ends to Unix line ends. It is never modified.
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+func Cell(words string) string {
+	words = strings.ReplaceAll(words, "\r\n", "\n")
+	return textfile.Trim(strings.ReplaceAll(words, "\r", "\n"))
+}
 
 // Guard escapes a cell so that no spreadsheet treats it as a formula, because clients choose some of the
 // values in tables. Unguard reverses it.

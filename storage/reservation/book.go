@@ -27,6 +27,7 @@ type Book struct {
 	found   tree.Tree[indexEntry]
 	placed  tree.Tree[Cursor]
 	taken   lease.Ledger // the reserved addresses
+	kinds   [256]int32   // number of identities by their first character, which names their kind
 	places  [8]int       // number of records by RelayIdentity.Kinds
 	sum     [4]uint64    // sum of the digests of all records, in four lanes
 	recent  [32]uint64   // the numbers of the last records that were put or deleted, newest first
@@ -117,6 +118,7 @@ func (b *Book) Put(r Record) {
 	b.count(octets, 1)
 	for _, id := range append(r.Identities(), nameIdentity(r.Hostname)) {
 		tree.Of(b.found).Set(indexEntry{hashOf(id), r.Number})
+		b.kinds[id[0]]++
 	}
 	tree.Of(b.placed).Set(r.Spot())
 	if r.Address.IsValid() {
@@ -144,6 +146,7 @@ func (b *Book) remove(number uint64) {
 	b.count(old.octets, -1)
 	for _, id := range append(r.Identities(), nameIdentity(r.Hostname)) {
 		tree.Of(b.found).Delete(indexEntry{hashOf(id), number})
+		b.kinds[id[0]]--
 	}
 	tree.Of(b.placed).Delete(r.Spot())
 	if r.Address.IsValid() {
@@ -214,6 +217,10 @@ func (b *Book) having(identity string, has func(*Record) bool) (out []Record) {
 	}
 	b.mu.RLock()
 	defer b.mu.RUnlock()
+	// Each client is looked up by several kinds of identity, and most sites use one kind.
+	if identity == "" || b.kinds[identity[0]] == 0 {
+		return nil
+	}
 	hash := hashOf(identity)
 	tree.Of(b.found).Ascend(indexEntry{hash: hash}, func(f indexEntry) bool {
 		if f.hash != hash {
@@ -335,7 +342,8 @@ func (b *Book) Copy() *Book {
 	defer b.mu.Unlock()
 	out := &Book{
 		records: tree.Copy(b.records), found: tree.Copy(b.found), placed: tree.Copy(b.placed),
-		taken: b.taken.Copy(), places: b.places, sum: b.sum, recent: b.recent, Counters: b.Counters,
+		taken: b.taken.Copy(), kinds: b.kinds, places: b.places, sum: b.sum, recent: b.recent,
+		Counters: b.Counters,
 	}
 	out.size.Store(b.size.Load())
 	return out

@@ -26,6 +26,14 @@ func renewable(l *adminv1.Lease) bool {
 // AddHeard adds what only the nodes' last messages show: the renewals without the log, and the names as
 // devices have sent them. It also marks the leases that replace a blocked address.
 func AddHeard(ctx context.Context, b api.Backend, leases []*adminv1.Lease) {
+	list := lastMessagesOf(ctx, b, leases)
+	prolong(leases, list)
+	name(leases, list)
+	markMisplaced(b, leases)
+}
+
+// lastMessagesOf returns the messages that say more about the leases than the state does.
+func lastMessagesOf(ctx context.Context, b api.Backend, leases []*adminv1.Lease) (list []*api.LastMessage) {
 	q := lastseen.Query{Renewals: true, Brief: true}
 	for _, l := range leases {
 		if l.GetClient() == "" {
@@ -35,13 +43,10 @@ func AddHeard(ctx context.Context, b api.Backend, leases []*adminv1.Lease) {
 		hardware, _ := hex.DecodeString(strings.ReplaceAll(l.GetHardwareAddress(), ":", ""))
 		q.Holders = append(q.Holders, lastseen.Holder{Client: client, Hardware: string(hardware)})
 	}
-	var list []*api.LastMessage
 	if len(q.Holders) > 0 {
 		list, _ = api.AskLastMessages(ctx, b, &q)
 	}
-	prolong(leases, list)
-	name(leases, list)
-	markMisplaced(b, leases)
+	return list
 }
 
 // name sets the names of the leases' devices.

@@ -52,6 +52,33 @@ func (n reservationNames) of(l *lease.Lease) string {
 	return n.records.NameOfCard(l.CHAddr) // Most machines are reserved only for IPv4.
 }
 
+// mayMatch returns a function that is true for each lease whose name matches a search, and for few others.
+// Reading all reservations once is quicker than looking up the reservation of each lease.
+func (n reservationNames) mayMatch(search *api.Search) func(*lease.Lease) bool {
+	if search.IsEmpty() || n.conf == nil {
+		return func(*lease.Lease) bool { return false }
+	}
+	matches := func(r config.Reservation) bool { return search.In(r.Hostname) }
+	everywhere := slices.ContainsFunc(n.conf.Config.Reservations, matches)
+	links := map[*config.Link]bool{}
+	for _, sub := range n.conf.Subnets() {
+		links[sub.Link] = links[sub.Link] || slices.ContainsFunc(sub.Reservations, matches)
+	}
+	namesCard := false // A record also names the IPv6 leases of its card on other links.
+	for r := range n.records.Now() {
+		if search.In(r.Name, r.Hostname) {
+			namesCard = true
+			for _, sub := range n.conf.SubnetsFor(&r) {
+				links[sub.Link] = true
+			}
+		}
+	}
+	return func(l *lease.Lease) bool {
+		sub := n.subnet(l)
+		return sub != nil && (everywhere || links[sub.Link] || namesCard && l.Addr.Is6())
+	}
+}
+
 // ReservationName returns the name of the reservation of a lease's client. conf may be nil.
 func ReservationName(conf *config.Compiled, l *lease.Lease) string {
 	return reservationNames{conf: conf}.of(l)
@@ -127,13 +154,13 @@ func (s *Service) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest
 			key, tie = keyOf(key[:0], l), api.AddressKey(tie[:0], l.Addr)
 			ranking.Add(key, tie, next)
 		} else if batch = append(batch, next); len(batch) == api.PageSizeMax {
-			s.rankByEnd(ctx, names, ranking, batch)
+			s.rankByEnd(ctx, now, ranking, batch)
 			batch = batch[:0]
 		}
 	}
-	s.rankByEnd(ctx, names, ranking, batch)
+	s.rankByEnd(ctx, now, ranking, batch)
 	page, token := ranking.Page()
-	resp, err := s.converted(ctx, names, page)
+	resp, err := s.page(ctx, names, slices.Values(page), len(page))
 	if err != nil {
 		return nil, err
 	}
@@ -141,19 +168,17 @@ func (s *Service) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest
 	return resp, nil
 }
 
-// converted returns the given leases as one page. It fails only if ctx has ended.
-func (s *Service) converted(ctx context.Context, names reservationNames, list []lease.Lease,
-) (*adminv1.ListLeasesResponse, error) {
-	return s.page(ctx, names, slices.Values(list), len(list))
-}
-
 // rankByEnd adds leases to a ranking by the end_time that a page shows. The state alone does not have that
 // time, because most renewals are not in the log.
-func (s *Service) rankByEnd(ctx context.Context, names reservationNames, r *api.Ranking[lease.Lease],
+func (s *Service) rankByEnd(ctx context.Context, now lease.Instant, r *api.Ranking[lease.Lease],
 	batch []lease.Lease,
 ) {
-	page, _ := s.converted(ctx, names, batch) // The caller notices that ctx has ended.
-	for i, l := range page.GetLeases() {
+	page := make([]*adminv1.Lease, len(batch))
+	for i := range batch {
+		page[i] = s.LeaseOf(&batch[i], nil, now)
+	}
+	prolong(page, lastMessagesOf(ctx, s.Backend, page))
+	for i, l := range page {
 		r.Add(api.TimeKey(nil, l.GetEndTime().GetSeconds()), api.AddressKey(nil, batch[i].Addr), batch[i])
 	}
 }
@@ -164,11 +189,15 @@ func (s *Service) matching(ctx context.Context, filter *api.LeaseFilter, names r
 ) iter.Seq[lease.Lease] {
 	return func(yield func(lease.Lease) bool) {
 		now, brief := s.Clock(), &adminv1.Lease{}
+		nameMatters := names.mayMatch(&filter.Search)
 		var l lease.Lease // A variable of the loop would be allocated for each lease.
 		for l = range s.Seek(ctx, filter, from) {
 			brief.Status = adminv1.LeaseStatus(l.StatusAt(now))
 			if !filter.Search.IsEmpty() {
-				searchedFields(brief, &l, names)
+				searchedFields(brief, &l)
+			}
+			if nameMatters(&l) {
+				brief.ReservationName = names.of(&l)
 			}
 			if filter.Match(&l, brief) && !yield(l) {
 				return
@@ -177,13 +206,14 @@ func (s *Service) matching(ctx context.Context, filter *api.LeaseFilter, names r
 	}
 }
 
-// searchedFields sets the fields of out that a search reads. It is faster than leaseOf, which converts times.
-func searchedFields(out *adminv1.Lease, l *lease.Lease, names reservationNames) {
+// searchedFields sets the fields of out that a search reads, without the name of the reservation. It is
+// faster than LeaseOf, which converts times.
+func searchedFields(out *adminv1.Lease, l *lease.Lease) {
 	out.Address, out.Client = lease.FormatUnit(l.Addr, l.Bits), l.Client.String()
 	out.HardwareAddress, out.Hostname = config.FormatHardware([]byte(l.CHAddr)), l.Hostname
 	out.CircuitId, out.RemoteId = lease.RelayIDs(l.RelayInfo)
 	out.VendorClass = lease.OctetsText(l.VendorClass)
-	out.ReservationName = names.of(l)
+	out.ReservationName = ""
 }
 
 // countLease adds a lease to the totals.
