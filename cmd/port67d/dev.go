@@ -24,7 +24,8 @@ func devCommand() *cobra.Command {
 console on this machine. All data is removed when the command ends.
 
 Without --interface, three nodes serve a simulated site with relay agents and devices.
-This mode does not need root, and no DHCP message reaches a real network. In the console
+The devices get IPv4 and IPv6 addresses, delegated prefixes and DNS names. This mode does
+not need root, and no DHCP message reaches a real network. In the console
 you can stop and start nodes, cut the lines between them, switch on 2,000 devices at
 once, and plant faults that leave some devices without an address. With --nodes 2, the
 nodes have an arbiter, so one of them takes over automatically after a stop or a cut.

@@ -143,6 +143,15 @@ func TestDev_OneNode(t *testing.T) {
 	if got := bound["printer"]; got.GetAddress() != "10.10.0.10" || !got.GetReserved() {
 		t.Errorf("the printer has %v, want its reservation 10.10.0.10", got)
 	}
+	for path, want := range map[string]string{
+		"/v1/leases?search=dorm-router-1": `"2001:db8:6400:[0-9a-f:]*/56"`,
+		"/v1/leases?search=laptop-01":     `"2001:db8:10::1[0-9a-f]{3}"`,
+		"/v1/names?search=laptop-01":      `(?s)laptop-01\.dhcp\.example\.org.*"AAAA"`,
+	} {
+		d.await(want+" in "+path, func(devState, *adminv1.GetStatusResponse) bool {
+			return regexp.MustCompile(want).Match(d.call("GET", path, "", http.StatusOK))
+		})
+	}
 	for _, kind := range []string{"udp", "udp6", "raw", "raw6", "packet"} {
 		if open := openSockets(t, d.Process.Pid, kind); len(open) > 0 {
 			t.Errorf("%s sockets are open, want none:\n%s", kind, open)

@@ -91,15 +91,6 @@ type link struct {
 }
 
 func (p *process) attach(o listen.Options) (node.ClientListener, error) {
-	serve4 := o.Serve
-	o.Serve = func(ctx context.Context, in server.Datagram) outcome.Outcome {
-		at := &in.Ingress
-		if at.Dst.Is4() {
-			return serve4(ctx, in)
-		}
-		at.Local, at.Prefixes = at.Dst, []netip.Prefix{netip.PrefixFrom(at.Dst, 64)}
-		return o.Serve6(ctx, in)
-	}
 	l := &link{m: p.m}
 	l.Link = demo.AttachLink(o, p.m.address, func(_ netip.Addr, payload []byte) {
 		if l.carriesReplies() {

@@ -22,13 +22,15 @@ const (
 	// serverPort and clientPort are the UDP ports of RFC 2131 §4.1.
 	serverPort = 67
 	clientPort = 68
+	// serverPort6 is the UDP port of servers and relay agents in RFC 9915 §7.2.
+	serverPort6 = 547
 	// queueMax is the maximum number of messages that wait for the node.
 	queueMax = 8192
 	// exchangesMax is the maximum number of exchanges in progress, including those that wait for the log.
 	exchangesMax = 1024
 )
 
-var errOnlyDHCPv4 = errors.New("the virtual link of port67d dev only carries DHCPv4")
+var errNotCarried = errors.New("the virtual link of port67d dev does not carry this protocol")
 
 // Link is a virtual link between one node and simulated devices. It has the methods of listen.Listener, but
 // opens no socket.
@@ -36,6 +38,9 @@ type Link struct {
 	node    listen.Options
 	own     netip.Addr
 	deliver func(from netip.Addr, payload []byte)
+	// own6 and deliver6 are own and deliver for DHCPv6. They are zero on a link without IPv6.
+	own6     netip.Addr
+	deliver6 func(payload []byte)
 
 	received chan server.Datagram
 	admitted chan exchange
@@ -62,10 +67,14 @@ func AttachLink(node listen.Options, own netip.Addr, deliver func(from netip.Add
 
 // ingress returns the part of a datagram's origin that is the same for all devices.
 func (l *Link) ingress() dhcp.Ingress {
-	return dhcp.Ingress{
+	in := dhcp.Ingress{
 		IfIndex: 1, Interface: interfaceName, MTU: 1500,
 		Local: l.own, Prefixes: []netip.Prefix{netip.PrefixFrom(l.own, 24)},
 	}
+	if l.own6.IsValid() {
+		in.Prefixes6 = []netip.Prefix{netip.PrefixFrom(l.own6, 64)}
+	}
+	return in
 }
 
 // Receive queues a message for the node, and keeps payload. If the queue is full, it counts the message as an
@@ -73,6 +82,10 @@ func (l *Link) ingress() dhcp.Ingress {
 func (l *Link) Receive(from netip.AddrPort, to netip.Addr, payload []byte) {
 	in := server.Datagram{Payload: payload, Ingress: l.ingress(), Heard: time.Now()}
 	in.Ingress.Src, in.Ingress.Dst = from, to
+	if to.Is6() {
+		in.Ingress.Local = to
+		in.Ingress.Prefixes = []netip.Prefix{netip.PrefixFrom(to, 64)}
+	}
 	select {
 	case l.received <- in:
 	default:
@@ -96,7 +109,11 @@ func (l *Link) Run(ctx context.Context) error {
 				l.Resume(false)
 				defer l.Rest()
 				close(begun)
-				o := l.node.Serve(ctx, x.in)
+				serve := l.node.Serve
+				if x.in.Ingress.Dst.Is6() {
+					serve = l.node.Serve6
+				}
+				o := serve(ctx, x.in)
 				x.end(o.String(), o.Meaning())
 				return nil
 			})
@@ -123,7 +140,7 @@ func (l *Link) admit(ctx context.Context) error {
 			}
 		case in := <-l.received:
 			at := &in.Ingress
-			shown := l.capture(tap.Message{Src: at.Src, Dst: netip.AddrPortFrom(at.Dst, serverPort)}, in.Payload)
+			shown := l.capture(tap.Message{Src: at.Src, Dst: serverAt(at.Dst)}, in.Payload)
 			switch {
 			case !l.node.Admit(in):
 				shown.End(outcome.RateLimited.String(), outcome.RateLimited.Meaning())
@@ -134,6 +151,14 @@ func (l *Link) admit(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// serverAt returns the socket address of a server that has the address a.
+func serverAt(a netip.Addr) netip.AddrPort {
+	if a.Is6() {
+		return netip.AddrPortFrom(a, serverPort6)
+	}
+	return netip.AddrPortFrom(a, serverPort)
 }
 
 func (l *Link) queue(x exchange) {
@@ -160,11 +185,19 @@ func (l *Link) capture(m tap.Message, payload []byte) *tap.Message {
 	return l.node.Tap.Show(m)
 }
 
-// Send6 returns an error, because no simulated device uses DHCPv6.
-func (*Link) Send6(context.Context, []byte, dhcp.Dest) error { return errOnlyDHCPv4 }
+// Send6 delivers a reply to the relay agents of the DHCPv6 clients.
+func (l *Link) Send6(_ context.Context, payload []byte, to dhcp.Dest) error {
+	if l.deliver6 == nil {
+		return errNotCarried
+	}
+	m := tap.Message{Sent: true, Src: serverAt(l.own6), Dst: netip.AddrPortFrom(to.Addr, to.Port)}
+	l.capture(m, payload).End("", "")
+	l.deliver6(payload)
+	return nil
+}
 
 // SendRARP returns an error, because no simulated device uses RARP.
-func (*Link) SendRARP(context.Context, int, []byte) error { return errOnlyDHCPv4 }
+func (*Link) SendRARP(context.Context, int, []byte) error { return errNotCarried }
 
 // Probe reports all targets as unused, because a simulated device only uses the address of its lease.
 func (*Link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
@@ -201,7 +234,7 @@ func (l *Link) Attached() []dhcp.Ingress { return l.Served() }
 // Uplinks returns no interface, because the node is not a routed host.
 func (*Link) Uplinks() map[string][]netip.Addr { return nil }
 
-// Routed returns nothing, because the node's only address belongs to the link.
+// Routed returns nothing, because the node's addresses belong to the link.
 func (*Link) Routed() []netip.Addr { return nil }
 
 // Unserved returns no interface, because the virtual link is always up.
@@ -210,16 +243,21 @@ func (*Link) Unserved() map[string]string { return nil }
 // Unserved4 returns no interface, like Unserved.
 func (*Link) Unserved4() map[string]string { return nil }
 
-// Addresses returns the node's only address.
+// Addresses returns the node's only IPv4 address.
 func (l *Link) Addresses() []netip.Addr { return []netip.Addr{l.own} }
 
-// Addresses6 returns nothing, because the virtual link has no IPv6.
-func (*Link) Addresses6() []netip.Addr { return nil }
+// Addresses6 returns the node's IPv6 address, if it has one.
+func (l *Link) Addresses6() []netip.Addr {
+	if !l.own6.IsValid() {
+		return nil
+	}
+	return []netip.Addr{l.own6}
+}
 
-// LastingAddresses6 returns nothing, like Addresses6.
-func (*Link) LastingAddresses6() []netip.Addr { return nil }
+// LastingAddresses6 returns the same as Addresses6.
+func (l *Link) LastingAddresses6() []netip.Addr { return l.Addresses6() }
 
-// SingleAddresses6 returns nothing, like Addresses6.
+// SingleAddresses6 returns nothing, because the node's IPv6 address is in a /64.
 func (*Link) SingleAddresses6() map[netip.Addr]string { return nil }
 
 // Reached returns the same as Addresses.

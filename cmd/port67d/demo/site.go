@@ -41,10 +41,13 @@ const (
 
 // Site is the simulated network. It is safe for concurrent use.
 type Site struct {
-	devices *load.Load
-	relays  []netip.Addr
-	nodes   []netip.Addr
-	links   []atomic.Pointer[Link] // by node; nil while the node is stopped
+	devices  *load.Load
+	devices6 []*device6
+	relays   []netip.Addr
+	nodes    []netip.Addr
+	links    []atomic.Pointer[Link] // by node; nil while the node is stopped
+	// populated is closed when the residents have their IPv4 addresses, and starts their DHCPv6 clients.
+	populated chan struct{}
 
 	mu        sync.Mutex
 	served    []*load.Crowd // the devices that should get an address
@@ -58,9 +61,11 @@ type Site struct {
 // NewSite returns a site without devices, whose relay agents forward to all nodes.
 func NewSite(nodes int) (s *Site, err error) {
 	s = &Site{relays: relayAgents(), links: make([]atomic.Pointer[Link], nodes)}
+	s.populated = make(chan struct{})
 	for i := range nodes {
 		s.nodes = append(s.nodes, netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}))
 	}
+	s.devices6 = residents6(s.send6)
 	o := load.Options{Send: s.send, FirstClient: firstResident}
 	for _, a := range s.relays {
 		o.Relays = append(o.Relays, load.Relay{GIAddr: a, Servers: s.nodes})
@@ -78,6 +83,15 @@ func (s *Site) Run(ctx context.Context) error {
 			s.continueCrowd()
 		}
 	})
+	for _, d := range s.devices6 {
+		running.Go(func() {
+			select {
+			case <-s.populated:
+				d.run(ctx)
+			case <-ctx.Done():
+			}
+		})
+	}
 	return s.devices.Run(ctx)
 }
 
@@ -88,6 +102,12 @@ func (s *Site) Attach(i int, node listen.Options) (l *Link) {
 			s.devices.Deliver(from, payload)
 		}
 	})
+	l.own6 = netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 15: byte(1 + i)})
+	l.deliver6 = func(payload []byte) {
+		if s.links[i].Load() == l {
+			s.deliver6(payload)
+		}
+	}
 	s.links[i].Store(l)
 	return l
 }
@@ -109,7 +129,7 @@ func (s *Site) send(from, to netip.Addr, payload []byte) error {
 	return nil
 }
 
-// Populate switches on the devices of the site, and returns when the residents have their addresses.
+// Populate switches on the devices of the site, and returns when the residents have their IPv4 addresses.
 func (s *Site) Populate(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,6 +144,7 @@ func (s *Site) Populate(ctx context.Context) error {
 			return err
 		}
 	}
+	close(s.populated)
 	s.residents = len(s.served)
 	s.served = append(s.served, s.devices.Add(visitors(guests, 2, 1)), s.devices.Add(visitors(campus, 1, 501)))
 	return nil

@@ -3,6 +3,8 @@ lease: 10m
 options:
   domain-name: example.org
   domain-name-servers: [192.0.2.53]
+options6: {dns-servers: ["2001:db8::53"]}
+ddns: {domain: dhcp.example.org}
 subnets:
   - prefix: 10.10.0.0/24
     name: Office
@@ -37,6 +39,15 @@ subnets:
     lease: 1h
     pools: [10.64.1.0-10.64.255.250]
     options: {routers: [10.64.0.1]}
+  - prefix: 2001:db8:10::/64
+    name: Office IPv6
+    pools: [2001:db8:10::1000-2001:db8:10::1fff]
+  - prefix: 2001:db8:64::/64
+    name: Campus IPv6
+    note: The routers of the dormitories get an address and a delegated prefix.
+    pools:
+      - 2001:db8:64::1000-2001:db8:64::1fff
+      - {range: 2001:db8:6400::/48, length: 56}
   - prefix: 192.0.2.0/24
     name: Servers
     note: The nodes are here. This subnet needs no pool.

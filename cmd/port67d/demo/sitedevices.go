@@ -1,9 +1,12 @@
 package demo
 
 import (
+	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"time"
+
+	"github.com/insomniacslk/dhcp/dhcpv6"
 
 	"port67/ops/load"
 )
@@ -43,6 +46,7 @@ const (
 	windows = "MSFT 5.0"
 	android = "android-dhcp-15"
 	linux   = "dhcpcd-10.0.6:Linux-6.6.31:aarch64:BCM2835"
+	openWrt = "udhcp 1.36.1"
 )
 
 // model describes similar devices behind one relay agent. If there are several, name contains a verb for
@@ -67,7 +71,31 @@ func residents() []model {
 		{lab, 2, "raspberrypi-%d", linux},
 		{guests, 1, "lobby-display", android},
 		{campus, 2, "library-kiosk-%d", windows},
+		{campus, 3, "dorm-router-%d", openWrt},
 	}
+}
+
+// residents6 returns the DHCPv6 clients of the residents: computers request an address, and routers also
+// request a prefix. send passes their messages to the nodes.
+func residents6(send func(from netip.Addr, payload []byte)) (all []*device6) {
+	relays := map[int]string{office: "2001:db8:10::1", campus: "2001:db8:64::1"}
+	number := uint32(firstResident)
+	for _, m := range residents() {
+		for _, h := range m.habits() {
+			if m.vendor == windows || m.vendor == openWrt {
+				all = append(all, &device6{
+					hardware: binary.BigEndian.AppendUint32([]byte{0x02, 0x67}, number), // as in package load
+					name:     h.Hostname,
+					router:   m.vendor == openWrt,
+					relay:    netip.MustParseAddr(relays[m.relay]),
+					send:     send,
+					answers:  make(chan *dhcpv6.Message, 8),
+				})
+			}
+			number++
+		}
+	}
+	return all
 }
 
 // unserved returns the devices of PlantFaults. SiteConfig gives ten of them no address: their pool is full,

@@ -85,6 +85,9 @@ func (n *Node) newNames() *dnsserver.Listener {
 		Wanted:      n.hasNames, Log: n.log,
 		Opened: func(err error) { n.closed.Note("DNS names", err) },
 		Addresses: func() []netip.Addr {
+			if n.host.NoDNSPort {
+				return nil
+			}
 			return slices.Concat(n.listener.Addresses(), n.listener.Addresses6(), n.listener.Routed())
 		},
 	})

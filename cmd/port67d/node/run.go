@@ -24,7 +24,9 @@ type Host struct {
 	Obstacles func() func(from, to netip.Addr, vrf int) (why string, gateway bool)
 	// WayBack returns the commands that create a new cluster from the node's data, or nil.
 	WayBack func(*Node) []string
-	Version string
+	// NoDNSPort keeps port 53 closed, because the addresses of Clients do not belong to this machine.
+	NoDNSPort bool
+	Version   string
 }
 
 // NoObstacles is Host.Obstacles for a simulated network, to which the routes of this machine do not apply.
