@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -93,7 +94,8 @@ type Target struct {
 }
 
 // ParseTarget reads the scheme, host and port of a URL. It refuses a URL with a user name or password,
-// because secrets do not belong in the configuration.
+// because secrets do not belong in the configuration. Errors quote no part of s, because its path may be a
+// secret, and the parts of an invalid URL cannot be told apart.
 func ParseTarget(s string) (Target, error) {
 	scheme, rest, ok := strings.Cut(s, "://")
 	t := Target{Scheme: strings.ToLower(scheme)}
@@ -101,7 +103,7 @@ func ParseTarget(s string) (Target, error) {
 		"http": 80, "https": 443, "udp": syslogPort, "tcp": syslogPort, "tls": syslogTLSPort,
 	}
 	if t.Port = ports[t.Scheme]; !ok || t.Port == 0 {
-		return t, fmt.Errorf("%q does not begin with https:// or, for syslog, with tls://, tcp:// or udp://", s)
+		return t, errors.New("the URL does not begin with https:// or, for syslog, with tls://, tcp:// or udp://")
 	}
 	host := rest
 	if i := strings.IndexAny(rest, "/?#"); i >= 0 {
@@ -114,13 +116,12 @@ func ParseTarget(s string) (Target, error) {
 		return t, fmt.Errorf("the URL must not contain a user name or password: remove it, and run dhcpctl " +
 			"receiver key set NAME --authorization FILE")
 	case strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' }) || strings.Contains(s, "#"):
-		return t, fmt.Errorf("%q contains a character that is not allowed in a URL: percent-encode it, as "+
-			"in %%20", s)
+		return t, errors.New("the URL contains a character that is not allowed: percent-encode it, as in %20")
 	}
 	if i := strings.LastIndex(host, ":"); i > strings.LastIndex(host, "]") {
 		port, err := strconv.ParseUint(host[i+1:], 10, 16)
 		if err != nil || port == 0 {
-			return t, fmt.Errorf("%q is not a port: use 1 to 65535", host[i+1:])
+			return t, errors.New("the text after the host is not a port: use 1 to 65535")
 		}
 		host, t.Port = host[:i], uint16(port)
 	}
@@ -132,7 +133,7 @@ func ParseTarget(s string) (Target, error) {
 			return t, fmt.Errorf("%s", why)
 		}
 	case host != t.Host && strings.HasPrefix(host, "["), CheckHostname(t.Host) != nil:
-		return t, fmt.Errorf("%q is not a host: use an address, or a name such as ipam.example.org", host)
+		return t, errors.New("the text after :// is not a host: use an address, or a name such as ipam.example.org")
 	}
 	return t, nil
 }
@@ -206,7 +207,7 @@ func targets(kind string, schemes ...string) form[string] {
 			case err != nil:
 				return err.Error()
 			case !slices.Contains(schemes, t.Scheme):
-				return fmt.Sprintf("%q: the URL must begin with %s://", s, strings.Join(schemes, ":// or "))
+				return fmt.Sprintf("the URL must begin with %s://", strings.Join(schemes, ":// or "))
 			}
 			return ""
 		},

@@ -117,7 +117,7 @@ var tableURLs = func() form[string] {
 		case strings.Contains(host, "@"):
 			return "the URL must not contain a user name or password: remove it, and run dhcpctl source key set NAME"
 		case scheme != "https" && scheme != "http":
-			return fmt.Sprintf("%q: the URL must begin with https:// or http://", s)
+			return "the URL must begin with https:// or http://"
 		}
 		return wrong(s)
 	}
