@@ -3,6 +3,7 @@ package configfile
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/token"
@@ -46,10 +47,13 @@ func checked(tokens token.Tokens) (token.Tokens, *Rejection) {
 	tokens = joined(tokens)
 	out := make(token.Tokens, 0, len(tokens))
 	var o nestingState
-	for _, t := range tokens {
+	for i, t := range tokens {
 		if t.Position == nil || t.Type == token.CommentType {
 			out = append(out, t)
 			continue
+		}
+		if i+1 < len(tokens) && endsAtOpeningQuote(t, tokens[i+1]) {
+			return nil, &Rejection{At: t, Text: "not valid YAML: this quote is not closed: add the closing quote"}
 		}
 		missing := len(o.flows) == 0 && o.lacksValue(t)
 		if missing {
@@ -62,6 +66,21 @@ func checked(tokens token.Tokens) (token.Tokens, *Rejection) {
 		out = append(out, t)
 	}
 	return out, nil
+}
+
+// endsAtOpeningQuote reports whether t is a quoted text of several lines whose last quote begins another
+// text. The quote that should have closed t is then missing. next is the token after t.
+func endsAtOpeningQuote(t, next *token.Token) bool {
+	if t.Indicator != token.QuotedScalarIndicator || next.Position == nil {
+		return false
+	}
+	switch next.Type {
+	case token.CommentType, token.CollectEntryType, token.SequenceEndType, token.MappingEndType,
+		token.MappingValueType:
+		return false
+	}
+	breaks := strings.Count(strings.TrimSpace(t.Origin), "\n")
+	return breaks > 0 && next.Position.Line == t.Position.Line+breaks
 }
 
 // joined rejoins flow list elements that contain colons, such as IPv6 and hardware addresses. Within {}, the
