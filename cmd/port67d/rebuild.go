@@ -132,6 +132,8 @@ func rebuildCommands(s *node.Settings, p *process, v localData) []string {
 		stop,
 		"mkdir -m 700 "+old+" && mv "+shellquote.Quote(data)+"/* "+old+"/",
 		p.command("init")+" --restore "+old,
+		"# After the start, check and release the withheld credentials of administrators and labels:",
+		"# dhcpctl"+socketFlag(*s)+" cluster recovery confirm --credentials --labels",
 		start)
 }
 

@@ -16,7 +16,9 @@ func TestRebuildCommands(t *testing.T) {
 		end  = "# The log of n1 ends in term 2 with entry 57.\n"
 		kill = "kill 9; while kill -0 9 2>/dev/null; do sleep 1; done\n"
 		move = "mkdir -m 700 /var/lib/port67-old-1a2b && mv /var/lib/port67/* /var/lib/port67-old-1a2b/\n"
-		from = " --restore /var/lib/port67-old-1a2b\n"
+		from = " --restore /var/lib/port67-old-1a2b\n" +
+			"# After the start, check and release the withheld credentials of administrators and labels:\n" +
+			"# dhcpctl cluster recovery confirm --credentials --labels\n"
 	)
 	plain, intact := []string{"port67d", "run"}, localData{cluster: "1a2b-3c4d", term: 2, index: 57}
 	for name, c := range map[string]struct {
@@ -55,7 +57,8 @@ func TestRebuildCommands(t *testing.T) {
 				kill + move + "port67d init" + from + "port67d run",
 		},
 	} {
-		got := strings.Join(rebuildCommands(&node.Settings{Name: "n1", Data: defaultData}, &c.p, c.v), "\n")
+		s := &node.Settings{Name: "n1", Data: defaultData, AdminSocket: defaultSocket}
+		got := strings.Join(rebuildCommands(s, &c.p, c.v), "\n")
 		if got != c.want {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, c.want)
 		}

@@ -29,7 +29,8 @@ const lostFolderRemedy = "do not stop the node. First write a passphrase into th
 	"folder was moved, move it back. Otherwise, if another node has its folder, replace this node: run " +
 	"dhcpctl cluster remove NAME and dhcpctl cluster token there, stop this node, move the rest of its data " +
 	"aside, and join with the token. If no node has its folder, stop all nodes, move the rest of their data " +
-	"aside, run port67d init --restore port67.backup --passphrase-file secret on one, and let the others join"
+	"aside, run port67d init --restore port67.backup --passphrase-file secret on one, and let the others " +
+	"join. Then run dhcpctl cluster recovery confirm --credentials --labels"
 
 // ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
 func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) raised {
