@@ -161,6 +161,10 @@ func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledS
 		c.Keyword = CauseReservedOther
 		c.Why = "The address is reserved, and the reservation does not match the client."
 		c.Remedy = "If the reservation is meant for this client, correct its identifier."
+	case sub.Excludes(a):
+		c.Keyword = CauseOutsidePools
+		c.Why = fmt.Sprintf("The address is excluded from the pools of subnet %v, and is not reserved.", c.Subnet)
+		c.Remedy = "If the client must keep its address, remove the address from exclude, or reserve it."
 	case !pooled:
 		c.Keyword = CauseOutsidePools
 		c.Why = fmt.Sprintf("The address is in no pool of subnet %v, and is not reserved.", c.Subnet)

@@ -155,6 +155,9 @@ func (c *Compiled) stranded(l *lease.Lease) string {
 	case reserved && !s.Delegates && own.Address.IsValid() && own.Subnet.Link == s.Link:
 		return "its client has " + own.Address.String() + " reserved"
 	}
+	if s.Excludes(l.Addr) {
+		return "it is excluded"
+	}
 	p, ok := s.PoolOf(l.Addr)
 	if !ok {
 		return inNoPool

@@ -92,7 +92,7 @@ func TestDiff_StrandedLeases(t *testing.T) {
 		}},
 		{"address excluded", func(c *Config) {
 			c.Subnets[0].Exclude = append(c.Subnets[0].Exclude, AddrRange{addr("10.67.2.3"), addr("10.67.2.3")})
-		}, []string{"10.67.2.3: it is in no pool"}},
+		}, []string{"10.67.2.3: it is excluded"}},
 		{"reservation moved", func(c *Config) { c.Subnets[0].Reservations[0].Address = addr("10.67.1.101") }, []string{
 			"10.67.1.100: its client has 10.67.1.101 reserved",
 		}},

@@ -108,6 +108,11 @@ func (s *CompiledSubnet) Delegating() (out []*CompiledSubnet) {
 	return out
 }
 
+// Excludes reports whether a is in a range that s excludes from its pools.
+func (s *Subnet) Excludes(a netip.Addr) bool {
+	return slices.ContainsFunc(s.Exclude, func(r AddrRange) bool { return r.Contains(a) })
+}
+
 // PoolOf returns the pool of s that contains a. Excluded and reserved addresses are in no pool.
 func (s *CompiledSubnet) PoolOf(a netip.Addr) (*CompiledPool, bool) {
 	i := sort.Search(len(s.byRange), func(i int) bool { return s.byRange[i].First.Compare(a) > 0 })

@@ -160,7 +160,7 @@ func (v *validator) neighbours(path string, s *Subnet, inner *Effective) {
 // givenBy returns the index of the pool of s that could assign a dynamically.
 func (s *Subnet) givenBy(a netip.Addr) (int, bool) {
 	i := slices.IndexFunc(s.Pools, func(p Pool) bool { return p.Range.Contains(a) })
-	if i < 0 || slices.ContainsFunc(s.Exclude, func(r AddrRange) bool { return r.Contains(a) }) ||
+	if i < 0 || s.Excludes(a) ||
 		slices.ContainsFunc(s.Reservations, func(r Reservation) bool { return r.Address == a }) {
 		return 0, false
 	}

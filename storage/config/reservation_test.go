@@ -143,7 +143,7 @@ func TestDiff_Reservations(t *testing.T) {
 		"subnet 10.67.0.0/16, reservation of circuit-id 37: removed",
 		"global reservation of hardware 02:67:00:00:01:01: removed",
 		"10.67.0.107: it is reserved for another client", // The reservation has moved to another place.
-		"10.67.1.7: it is in no pool",
+		"10.67.1.7: it is excluded",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)

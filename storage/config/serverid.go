@@ -2,7 +2,6 @@ package config
 
 import (
 	"net/netip"
-	"slices"
 )
 
 // SharedIdentifier returns the server identifier that all nodes use for s. It is invalid if each node uses
@@ -47,7 +46,7 @@ func (v *validator) notForClients(path string, a netip.Addr, s *Subnet, of strin
 		v.problem(path, "%s is the network or broadcast address of %s", a, s.Prefix)
 	}
 	for j := range s.Pools {
-		excluded := slices.ContainsFunc(s.Exclude, func(r AddrRange) bool { return r.Contains(a) })
+		excluded := s.Excludes(a)
 		if s.Pools[j].Range.Contains(a) && !excluded {
 			v.problem(path, "%s lies in pools[%d]%s: exclude it there", a, j, of)
 		}
