@@ -43,7 +43,7 @@ subnet. That line counts prefixes instead of addresses.
 
   SIZE        addresses in all pools (or the pool limit), not counting reserved addresses
   USED        addresses that no other client can get now, including DECLINED and RELEASED
-  DECLINED    out of service, because another device uses them
+  DECLINED    out of service, because they were found in use, or quarantined by an operator
   RELEASED    released, but still booked for their last client; early-reuse: on avoids this
   FORECAST    when the subnet will be full if usage grows as before; - if it is too early to say
   RANDOM-MAC  (-o wide) used by clients with random hardware addresses, which leave unused leases
@@ -231,8 +231,9 @@ func subnetShow(inv *invocation.Invocation) *cobra.Command {
 	return inv.Reads(&cobra.Command{
 		Use:   "show PREFIX",
 		Short: "Show a subnet with its pools and settings",
-		Long: `Show a subnet with its pools, and the settings that its clients get. -o wide also lists
-each setting by its key in the configuration file, with the level at which it is set.`,
+		Long: `Show a subnet with its pools, and the settings that its clients get. An override is a
+value that only the clients of a pool or a class get. -o wide also lists each setting by
+its key in the configuration file, with the level at which it is set.`,
 		Example: "  dhcpctl subnet show 10.67.0.0/16",
 		Args:    cli.Exactly("PREFIX"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -313,9 +314,22 @@ func subnetPairs(inv *invocation.Invocation, s *adminv1.Subnet) error {
 	for _, o := range set.GetOptions() {
 		p.Add(nameOr(o.GetName(), fmt.Sprintf("option %d", o.GetCode())), o.GetValue())
 	}
+	for _, v := range s.GetOverrides() {
+		p.Add("override", v.GetSource()+": "+v.GetKey()+" "+v.GetValue())
+	}
+	for _, pool := range s.GetPools() {
+		if why := pool.GetClosed(); why != "" {
+			p.Add("closed", "pool "+pool.GetRange()+" "+why)
+		}
+	}
 	if err := p.Print(inv.Out); err != nil || len(s.GetPools()) == 0 {
 		return err
 	}
+	return poolTable(inv, s)
+}
+
+// poolTable prints the pools of a subnet.
+func poolTable(inv *invocation.Invocation, s *adminv1.Subnet) error {
 	fmt.Fprintln(inv.Out)
 	table := output.Table{Columns: []string{
 		"POOL", "SIZE", "USED", "FREE", "DECLINED", "USE", "CLASSES", "OPEN", "+NAME",

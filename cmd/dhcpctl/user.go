@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -409,7 +410,8 @@ func tokenList(inv *invocation.Invocation) *cobra.Command {
 	req := &adminv1.ListAPITokensRequest{PageSize: reservationPage}
 	c := &cobra.Command{
 		Use: "list [NAME]", Short: "List tokens and certificates",
-		Long:    "List the tokens and certificates of a user, or of all users.",
+		Long: `List the tokens and certificates of a user, or of all users. ROLE is the role that a token
+grants now, which is at most that of its account, or disabled if the account is disabled.`,
 		Example: "  dhcpctl user token list\n  dhcpctl user token list ada --logins",
 		Args:    cli.Between(0, "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -433,7 +435,11 @@ func tokenList(inv *invocation.Invocation) *cobra.Command {
 						use = "login"
 						person = k.GetName()
 					}
-					table.Add(k.GetId(), k.GetAccount(), roleWord(k.GetRole()), output.OrNone(use),
+					role := roleWord(cmp.Or(k.GetEffectiveRole(), k.GetRole()))
+					if k.GetAccountDisabled() {
+						role = "disabled"
+					}
+					table.Add(k.GetId(), k.GetAccount(), role, output.OrNone(use),
 						output.Clock(k.GetExpireTime()), output.Clock(k.GetCreateTime()), output.OrNone(person))
 				}
 				return table.Print(inv.Out, wide)

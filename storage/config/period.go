@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -60,13 +61,29 @@ func (p *CompiledPool) ClosedByDate(classes []string) string {
 		at, before, dated := DatedClass(name)
 		switch {
 		case !dated:
-		case before && (p.From == at || p.Subnet.From == at):
-			return "opens only at " + at.String() + " (the key from)"
-		case !before && (p.Until == at || p.Subnet.Until == at):
-			return "has been closed since " + at.String() + " (the key until)"
+		case before && (p.From == at || p.Subnet.From == at), !before && (p.Until == at || p.Subnet.Until == at):
+			return describeClosure(at, before)
 		}
 	}
 	return ""
+}
+
+// ClosedAt returns why the period of p, of its subnet or of its shared network excludes the time now, or "".
+func (p *CompiledPool) ClosedAt(now Moment) string {
+	for _, name := range slices.Concat(p.guard.without, p.Subnet.guard.without, p.Subnet.Link.guard.without) {
+		if at, before, dated := DatedClass(name); dated && before == (now < at) {
+			return describeClosure(at, before)
+		}
+	}
+	return ""
+}
+
+// describeClosure describes a pool that is closed before the time at, or from that time on.
+func describeClosure(at Moment, before bool) string {
+	if before {
+		return "opens only at " + at.String() + " (the key from)"
+	}
+	return "has been closed since " + at.String() + " (the key until)"
 }
 
 // epochDays is the number of days from 1 March 0000, the epoch of the calendar below, to 1970. cycleDays is

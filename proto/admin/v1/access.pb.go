@@ -1854,11 +1854,16 @@ type APIToken struct {
 	// role is the highest role that the token grants. If the account has a lower role, the lower role applies.
 	Role Role `protobuf:"varint,4,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
 	// login is true if the token was created by a login.
-	Login         bool                   `protobuf:"varint,5,opt,name=login,proto3" json:"login,omitempty"`
-	CreateTime    *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Login      bool                   `protobuf:"varint,5,opt,name=login,proto3" json:"login,omitempty"`
+	CreateTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
+	// effective_role is the lower of role and the role of the account. Only ListAPITokens sets it.
+	EffectiveRole Role `protobuf:"varint,8,opt,name=effective_role,json=effectiveRole,proto3,enum=port67.admin.v1.Role" json:"effective_role,omitempty"`
+	// account_disabled is true if the token grants nothing, because its account is disabled. Only ListAPITokens
+	// sets it.
+	AccountDisabled bool `protobuf:"varint,9,opt,name=account_disabled,json=accountDisabled,proto3" json:"account_disabled,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *APIToken) Reset() {
@@ -1938,6 +1943,20 @@ func (x *APIToken) GetExpireTime() *timestamppb.Timestamp {
 		return x.ExpireTime
 	}
 	return nil
+}
+
+func (x *APIToken) GetEffectiveRole() Role {
+	if x != nil {
+		return x.EffectiveRole
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *APIToken) GetAccountDisabled() bool {
+	if x != nil {
+		return x.AccountDisabled
+	}
+	return false
 }
 
 type CreateAPITokenRequest struct {
@@ -2440,7 +2459,7 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\x10current_password\x18\x03 \x01(\tR\x0fcurrentPassword\x12#\n" +
 	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\"I\n" +
 	"\x13SetPasswordResponse\x122\n" +
-	"\aaccount\x18\x01 \x01(\v2\x18.port67.admin.v1.AccountR\aaccount\"\x83\x02\n" +
+	"\aaccount\x18\x01 \x01(\v2\x18.port67.admin.v1.AccountR\aaccount\"\xec\x02\n" +
 	"\bAPIToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12\x12\n" +
@@ -2450,7 +2469,9 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\vcreate_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x12;\n" +
 	"\vexpire_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"expireTime\"\xfe\x01\n" +
+	"expireTime\x12<\n" +
+	"\x0eeffective_role\x18\b \x01(\x0e2\x15.port67.admin.v1.RoleR\reffectiveRole\x12)\n" +
+	"\x10account_disabled\x18\t \x01(\bR\x0faccountDisabled\"\xfe\x01\n" +
 	"\x15CreateAPITokenRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
@@ -2587,46 +2608,47 @@ var file_admin_v1_access_proto_depIdxs = []int32{
 	0,  // 25: port67.admin.v1.APIToken.role:type_name -> port67.admin.v1.Role
 	36, // 26: port67.admin.v1.APIToken.create_time:type_name -> google.protobuf.Timestamp
 	36, // 27: port67.admin.v1.APIToken.expire_time:type_name -> google.protobuf.Timestamp
-	0,  // 28: port67.admin.v1.CreateAPITokenRequest.role:type_name -> port67.admin.v1.Role
-	40, // 29: port67.admin.v1.CreateAPITokenRequest.valid_for:type_name -> google.protobuf.Duration
-	29, // 30: port67.admin.v1.CreateAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
-	29, // 31: port67.admin.v1.ListAPITokensResponse.api_tokens:type_name -> port67.admin.v1.APIToken
-	29, // 32: port67.admin.v1.RevokeAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
-	11, // 33: port67.admin.v1.AccessService.Login:input_type -> port67.admin.v1.LoginRequest
-	12, // 34: port67.admin.v1.AccessService.CreateLoginLink:input_type -> port67.admin.v1.CreateLoginLinkRequest
-	15, // 35: port67.admin.v1.AccessService.Logout:input_type -> port67.admin.v1.LogoutRequest
-	17, // 36: port67.admin.v1.AccessService.WhoAmI:input_type -> port67.admin.v1.WhoAmIRequest
-	19, // 37: port67.admin.v1.AccessService.ListAccounts:input_type -> port67.admin.v1.ListAccountsRequest
-	21, // 38: port67.admin.v1.AccessService.CreateAccount:input_type -> port67.admin.v1.CreateAccountRequest
-	23, // 39: port67.admin.v1.AccessService.UpdateAccount:input_type -> port67.admin.v1.UpdateAccountRequest
-	25, // 40: port67.admin.v1.AccessService.DeleteAccount:input_type -> port67.admin.v1.DeleteAccountRequest
-	27, // 41: port67.admin.v1.AccessService.SetPassword:input_type -> port67.admin.v1.SetPasswordRequest
-	30, // 42: port67.admin.v1.AccessService.CreateAPIToken:input_type -> port67.admin.v1.CreateAPITokenRequest
-	32, // 43: port67.admin.v1.AccessService.ListAPITokens:input_type -> port67.admin.v1.ListAPITokensRequest
-	34, // 44: port67.admin.v1.AccessService.RevokeAPIToken:input_type -> port67.admin.v1.RevokeAPITokenRequest
-	4,  // 45: port67.admin.v1.AccessService.ListAudit:input_type -> port67.admin.v1.ListAuditRequest
-	6,  // 46: port67.admin.v1.AccessService.GetAuditRecord:input_type -> port67.admin.v1.GetAuditRecordRequest
-	8,  // 47: port67.admin.v1.AccessService.ExportAudit:input_type -> port67.admin.v1.ExportAuditRequest
-	14, // 48: port67.admin.v1.AccessService.Login:output_type -> port67.admin.v1.LoginResponse
-	13, // 49: port67.admin.v1.AccessService.CreateLoginLink:output_type -> port67.admin.v1.CreateLoginLinkResponse
-	16, // 50: port67.admin.v1.AccessService.Logout:output_type -> port67.admin.v1.LogoutResponse
-	18, // 51: port67.admin.v1.AccessService.WhoAmI:output_type -> port67.admin.v1.WhoAmIResponse
-	20, // 52: port67.admin.v1.AccessService.ListAccounts:output_type -> port67.admin.v1.ListAccountsResponse
-	22, // 53: port67.admin.v1.AccessService.CreateAccount:output_type -> port67.admin.v1.CreateAccountResponse
-	24, // 54: port67.admin.v1.AccessService.UpdateAccount:output_type -> port67.admin.v1.UpdateAccountResponse
-	26, // 55: port67.admin.v1.AccessService.DeleteAccount:output_type -> port67.admin.v1.DeleteAccountResponse
-	28, // 56: port67.admin.v1.AccessService.SetPassword:output_type -> port67.admin.v1.SetPasswordResponse
-	31, // 57: port67.admin.v1.AccessService.CreateAPIToken:output_type -> port67.admin.v1.CreateAPITokenResponse
-	33, // 58: port67.admin.v1.AccessService.ListAPITokens:output_type -> port67.admin.v1.ListAPITokensResponse
-	35, // 59: port67.admin.v1.AccessService.RevokeAPIToken:output_type -> port67.admin.v1.RevokeAPITokenResponse
-	5,  // 60: port67.admin.v1.AccessService.ListAudit:output_type -> port67.admin.v1.ListAuditResponse
-	7,  // 61: port67.admin.v1.AccessService.GetAuditRecord:output_type -> port67.admin.v1.GetAuditRecordResponse
-	9,  // 62: port67.admin.v1.AccessService.ExportAudit:output_type -> port67.admin.v1.ExportAuditResponse
-	48, // [48:63] is the sub-list for method output_type
-	33, // [33:48] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	0,  // 28: port67.admin.v1.APIToken.effective_role:type_name -> port67.admin.v1.Role
+	0,  // 29: port67.admin.v1.CreateAPITokenRequest.role:type_name -> port67.admin.v1.Role
+	40, // 30: port67.admin.v1.CreateAPITokenRequest.valid_for:type_name -> google.protobuf.Duration
+	29, // 31: port67.admin.v1.CreateAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
+	29, // 32: port67.admin.v1.ListAPITokensResponse.api_tokens:type_name -> port67.admin.v1.APIToken
+	29, // 33: port67.admin.v1.RevokeAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
+	11, // 34: port67.admin.v1.AccessService.Login:input_type -> port67.admin.v1.LoginRequest
+	12, // 35: port67.admin.v1.AccessService.CreateLoginLink:input_type -> port67.admin.v1.CreateLoginLinkRequest
+	15, // 36: port67.admin.v1.AccessService.Logout:input_type -> port67.admin.v1.LogoutRequest
+	17, // 37: port67.admin.v1.AccessService.WhoAmI:input_type -> port67.admin.v1.WhoAmIRequest
+	19, // 38: port67.admin.v1.AccessService.ListAccounts:input_type -> port67.admin.v1.ListAccountsRequest
+	21, // 39: port67.admin.v1.AccessService.CreateAccount:input_type -> port67.admin.v1.CreateAccountRequest
+	23, // 40: port67.admin.v1.AccessService.UpdateAccount:input_type -> port67.admin.v1.UpdateAccountRequest
+	25, // 41: port67.admin.v1.AccessService.DeleteAccount:input_type -> port67.admin.v1.DeleteAccountRequest
+	27, // 42: port67.admin.v1.AccessService.SetPassword:input_type -> port67.admin.v1.SetPasswordRequest
+	30, // 43: port67.admin.v1.AccessService.CreateAPIToken:input_type -> port67.admin.v1.CreateAPITokenRequest
+	32, // 44: port67.admin.v1.AccessService.ListAPITokens:input_type -> port67.admin.v1.ListAPITokensRequest
+	34, // 45: port67.admin.v1.AccessService.RevokeAPIToken:input_type -> port67.admin.v1.RevokeAPITokenRequest
+	4,  // 46: port67.admin.v1.AccessService.ListAudit:input_type -> port67.admin.v1.ListAuditRequest
+	6,  // 47: port67.admin.v1.AccessService.GetAuditRecord:input_type -> port67.admin.v1.GetAuditRecordRequest
+	8,  // 48: port67.admin.v1.AccessService.ExportAudit:input_type -> port67.admin.v1.ExportAuditRequest
+	14, // 49: port67.admin.v1.AccessService.Login:output_type -> port67.admin.v1.LoginResponse
+	13, // 50: port67.admin.v1.AccessService.CreateLoginLink:output_type -> port67.admin.v1.CreateLoginLinkResponse
+	16, // 51: port67.admin.v1.AccessService.Logout:output_type -> port67.admin.v1.LogoutResponse
+	18, // 52: port67.admin.v1.AccessService.WhoAmI:output_type -> port67.admin.v1.WhoAmIResponse
+	20, // 53: port67.admin.v1.AccessService.ListAccounts:output_type -> port67.admin.v1.ListAccountsResponse
+	22, // 54: port67.admin.v1.AccessService.CreateAccount:output_type -> port67.admin.v1.CreateAccountResponse
+	24, // 55: port67.admin.v1.AccessService.UpdateAccount:output_type -> port67.admin.v1.UpdateAccountResponse
+	26, // 56: port67.admin.v1.AccessService.DeleteAccount:output_type -> port67.admin.v1.DeleteAccountResponse
+	28, // 57: port67.admin.v1.AccessService.SetPassword:output_type -> port67.admin.v1.SetPasswordResponse
+	31, // 58: port67.admin.v1.AccessService.CreateAPIToken:output_type -> port67.admin.v1.CreateAPITokenResponse
+	33, // 59: port67.admin.v1.AccessService.ListAPITokens:output_type -> port67.admin.v1.ListAPITokensResponse
+	35, // 60: port67.admin.v1.AccessService.RevokeAPIToken:output_type -> port67.admin.v1.RevokeAPITokenResponse
+	5,  // 61: port67.admin.v1.AccessService.ListAudit:output_type -> port67.admin.v1.ListAuditResponse
+	7,  // 62: port67.admin.v1.AccessService.GetAuditRecord:output_type -> port67.admin.v1.GetAuditRecordResponse
+	9,  // 63: port67.admin.v1.AccessService.ExportAudit:output_type -> port67.admin.v1.ExportAuditResponse
+	49, // [49:64] is the sub-list for method output_type
+	34, // [34:49] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_access_proto_init() }

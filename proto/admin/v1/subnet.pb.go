@@ -313,7 +313,10 @@ type Subnet struct {
 	BoundCount uint64 `protobuf:"varint,27,opt,name=bound_count,json=boundCount,proto3" json:"bound_count,omitempty"`
 	// exclude lists the addresses that the pools never assign or delegate, in the order of the configuration.
 	// Each element is an address, a range such as 10.67.1.0-10.67.1.9, or an IPv6 prefix.
-	Exclude       []string `protobuf:"bytes,28,rep,name=exclude,proto3" json:"exclude,omitempty"`
+	Exclude []string `protobuf:"bytes,28,rep,name=exclude,proto3" json:"exclude,omitempty"`
+	// overrides lists the settings and options that only the clients of a pool or a class get, instead of those
+	// in settings. The key of an option is its name. Only GetSubnet sets this field.
+	Overrides     []*SettingValue `protobuf:"bytes,29,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -516,6 +519,13 @@ func (x *Subnet) GetExclude() []string {
 	return nil
 }
 
+func (x *Subnet) GetOverrides() []*SettingValue {
+	if x != nil {
+		return x.Overrides
+	}
+	return nil
+}
+
 // Forecast predicts the usage of a subnet. It is a linear fit to the samples that the answering node has
 // taken since it started, for at most one week. The forecast does not take working hours into account.
 type Forecast struct {
@@ -599,8 +609,11 @@ type Pool struct {
 	// the subnet.
 	Forecast *Forecast `protobuf:"bytes,8,opt,name=forecast,proto3" json:"forecast,omitempty"`
 	// name and note have the same meaning as in Subnet.
-	Name          string `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`
-	Note          string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
+	Name string `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`
+	Note string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
+	// closed says why no new client gets a free address of the pool now, in words that follow "the pool". It is
+	// empty if the pool is open.
+	Closed        string `protobuf:"bytes,11,opt,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -701,6 +714,13 @@ func (x *Pool) GetName() string {
 func (x *Pool) GetNote() string {
 	if x != nil {
 		return x.Note
+	}
+	return ""
+}
+
+func (x *Pool) GetClosed() string {
+	if x != nil {
+		return x.Closed
 	}
 	return ""
 }
@@ -1920,13 +1940,15 @@ type DraftPoolRequest struct {
 	// name and note have the same meaning as in Subnet.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Note string `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
-	// update_mask lists the fields to change in an existing pool: range, name and note. Without a mask, only
-	// the range is changed.
+	// update_mask lists the fields to change in an existing pool: range, name, note and length. Without a mask,
+	// only the range is changed.
 	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,6,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	// options has the same meaning as in DraftSubnetRequest.
 	Options map[string]string `protobuf:"bytes,7,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// delete removes the pool.
-	Delete        bool `protobuf:"varint,8,opt,name=delete,proto3" json:"delete,omitempty"`
+	Delete bool `protobuf:"varint,8,opt,name=delete,proto3" json:"delete,omitempty"`
+	// length has the same meaning as in Pool.
+	Length        uint32 `protobuf:"varint,9,opt,name=length,proto3" json:"length,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2015,6 +2037,13 @@ func (x *DraftPoolRequest) GetDelete() bool {
 		return x.Delete
 	}
 	return false
+}
+
+func (x *DraftPoolRequest) GetLength() uint32 {
+	if x != nil {
+		return x.Length
+	}
+	return 0
 }
 
 type DraftPoolResponse struct {
@@ -2404,7 +2433,7 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x05pools\x18\x03 \x03(\tR\x05pools\x12\x1e\n" +
 	"\n" +
 	"recovering\x18F \x01(\bR\n" +
-	"recovering\"\xe8\x06\n" +
+	"recovering\"\xa5\a\n" +
 	"\x06Subnet\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12%\n" +
 	"\x0eshared_network\x18\x02 \x01(\tR\rsharedNetwork\x12,\n" +
@@ -2436,11 +2465,12 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\flease_advice\x18\x1a \x01(\tR\vleaseAdvice\x12\x1f\n" +
 	"\vbound_count\x18\x1b \x01(\x04R\n" +
 	"boundCount\x12\x18\n" +
-	"\aexclude\x18\x1c \x03(\tR\aexclude\"\xa3\x01\n" +
+	"\aexclude\x18\x1c \x03(\tR\aexclude\x12;\n" +
+	"\toverrides\x18\x1d \x03(\v2\x1d.port67.admin.v1.SettingValueR\toverrides\"\xa3\x01\n" +
 	"\bForecast\x12,\n" +
 	"\x05trend\x18\x01 \x01(\x0e2\x16.port67.admin.v1.TrendR\x05trend\x122\n" +
 	"\afull_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\x125\n" +
-	"\bobserved\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\bobserved\"\x9b\x02\n" +
+	"\bobserved\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\bobserved\"\xb3\x02\n" +
 	"\x04Pool\x12\x14\n" +
 	"\x05range\x18\x01 \x01(\tR\x05range\x12\x18\n" +
 	"\aclasses\x18\x02 \x03(\tR\aclasses\x12,\n" +
@@ -2452,7 +2482,8 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\bforecast\x18\b \x01(\v2\x19.port67.admin.v1.ForecastR\bforecast\x12\x12\n" +
 	"\x04name\x18\t \x01(\tR\x04name\x12\x12\n" +
 	"\x04note\x18\n" +
-	" \x01(\tR\x04note\"\x88\v\n" +
+	" \x01(\tR\x04note\x12\x16\n" +
+	"\x06closed\x18\v \x01(\tR\x06closed\"\x88\v\n" +
 	"\x11EffectiveSettings\x12>\n" +
 	"\rlease_default\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\fleaseDefault\x126\n" +
 	"\tlease_min\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bleaseMin\x126\n" +
@@ -2562,7 +2593,7 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"I\n" +
 	"\x13DraftSubnetResponse\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"\xd7\x02\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"\xef\x02\n" +
 	"\x10DraftPoolRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x14\n" +
@@ -2572,7 +2603,8 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\vupdate_mask\x18\x06 \x01(\v2\x1a.google.protobuf.FieldMaskR\n" +
 	"updateMask\x12H\n" +
 	"\aoptions\x18\a \x03(\v2..port67.admin.v1.DraftPoolRequest.OptionsEntryR\aoptions\x12\x16\n" +
-	"\x06delete\x18\b \x01(\bR\x06delete\x1a:\n" +
+	"\x06delete\x18\b \x01(\bR\x06delete\x12\x16\n" +
+	"\x06length\x18\t \x01(\rR\x06length\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"G\n" +
@@ -2673,51 +2705,52 @@ var file_admin_v1_subnet_proto_depIdxs = []int32{
 	6,  // 2: port67.admin.v1.Subnet.settings:type_name -> port67.admin.v1.EffectiveSettings
 	4,  // 3: port67.admin.v1.Subnet.forecast:type_name -> port67.admin.v1.Forecast
 	2,  // 4: port67.admin.v1.Subnet.shortages:type_name -> port67.admin.v1.Shortage
-	0,  // 5: port67.admin.v1.Forecast.trend:type_name -> port67.admin.v1.Trend
-	30, // 6: port67.admin.v1.Forecast.full_in:type_name -> google.protobuf.Duration
-	30, // 7: port67.admin.v1.Forecast.observed:type_name -> google.protobuf.Duration
-	1,  // 8: port67.admin.v1.Pool.usage:type_name -> port67.admin.v1.Usage
-	4,  // 9: port67.admin.v1.Pool.forecast:type_name -> port67.admin.v1.Forecast
-	30, // 10: port67.admin.v1.EffectiveSettings.lease_default:type_name -> google.protobuf.Duration
-	30, // 11: port67.admin.v1.EffectiveSettings.lease_min:type_name -> google.protobuf.Duration
-	30, // 12: port67.admin.v1.EffectiveSettings.lease_max:type_name -> google.protobuf.Duration
-	9,  // 13: port67.admin.v1.EffectiveSettings.options:type_name -> port67.admin.v1.Option
-	30, // 14: port67.admin.v1.EffectiveSettings.pressure_max:type_name -> google.protobuf.Duration
-	30, // 15: port67.admin.v1.EffectiveSettings.min_secs:type_name -> google.protobuf.Duration
-	8,  // 16: port67.admin.v1.EffectiveSettings.bootp:type_name -> port67.admin.v1.BOOTPSettings
-	7,  // 17: port67.admin.v1.EffectiveSettings.values:type_name -> port67.admin.v1.SettingValue
-	30, // 18: port67.admin.v1.BOOTPSettings.lease:type_name -> google.protobuf.Duration
-	3,  // 19: port67.admin.v1.ListSubnetsResponse.subnets:type_name -> port67.admin.v1.Subnet
-	3,  // 20: port67.admin.v1.GetSubnetResponse.subnet:type_name -> port67.admin.v1.Subnet
-	16, // 21: port67.admin.v1.GetSubnetUsageResponse.series:type_name -> port67.admin.v1.UsageSeries
-	17, // 22: port67.admin.v1.UsageSeries.samples:type_name -> port67.admin.v1.UsageSample
-	31, // 23: port67.admin.v1.UsageSample.time:type_name -> google.protobuf.Timestamp
-	32, // 24: port67.admin.v1.DraftSubnetRequest.update_mask:type_name -> google.protobuf.FieldMask
-	27, // 25: port67.admin.v1.DraftSubnetRequest.options:type_name -> port67.admin.v1.DraftSubnetRequest.OptionsEntry
-	32, // 26: port67.admin.v1.DraftPoolRequest.update_mask:type_name -> google.protobuf.FieldMask
-	28, // 27: port67.admin.v1.DraftPoolRequest.options:type_name -> port67.admin.v1.DraftPoolRequest.OptionsEntry
-	29, // 28: port67.admin.v1.DraftOptionsRequest.options:type_name -> port67.admin.v1.DraftOptionsRequest.OptionsEntry
-	26, // 29: port67.admin.v1.ListOptionsResponse.options:type_name -> port67.admin.v1.SettableOption
-	6,  // 30: port67.admin.v1.ListOptionsResponse.inherited:type_name -> port67.admin.v1.EffectiveSettings
-	10, // 31: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
-	12, // 32: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
-	14, // 33: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
-	18, // 34: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
-	20, // 35: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
-	22, // 36: port67.admin.v1.SubnetService.DraftOptions:input_type -> port67.admin.v1.DraftOptionsRequest
-	24, // 37: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
-	11, // 38: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
-	13, // 39: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
-	15, // 40: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
-	19, // 41: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
-	21, // 42: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
-	23, // 43: port67.admin.v1.SubnetService.DraftOptions:output_type -> port67.admin.v1.DraftOptionsResponse
-	25, // 44: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
-	38, // [38:45] is the sub-list for method output_type
-	31, // [31:38] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	7,  // 5: port67.admin.v1.Subnet.overrides:type_name -> port67.admin.v1.SettingValue
+	0,  // 6: port67.admin.v1.Forecast.trend:type_name -> port67.admin.v1.Trend
+	30, // 7: port67.admin.v1.Forecast.full_in:type_name -> google.protobuf.Duration
+	30, // 8: port67.admin.v1.Forecast.observed:type_name -> google.protobuf.Duration
+	1,  // 9: port67.admin.v1.Pool.usage:type_name -> port67.admin.v1.Usage
+	4,  // 10: port67.admin.v1.Pool.forecast:type_name -> port67.admin.v1.Forecast
+	30, // 11: port67.admin.v1.EffectiveSettings.lease_default:type_name -> google.protobuf.Duration
+	30, // 12: port67.admin.v1.EffectiveSettings.lease_min:type_name -> google.protobuf.Duration
+	30, // 13: port67.admin.v1.EffectiveSettings.lease_max:type_name -> google.protobuf.Duration
+	9,  // 14: port67.admin.v1.EffectiveSettings.options:type_name -> port67.admin.v1.Option
+	30, // 15: port67.admin.v1.EffectiveSettings.pressure_max:type_name -> google.protobuf.Duration
+	30, // 16: port67.admin.v1.EffectiveSettings.min_secs:type_name -> google.protobuf.Duration
+	8,  // 17: port67.admin.v1.EffectiveSettings.bootp:type_name -> port67.admin.v1.BOOTPSettings
+	7,  // 18: port67.admin.v1.EffectiveSettings.values:type_name -> port67.admin.v1.SettingValue
+	30, // 19: port67.admin.v1.BOOTPSettings.lease:type_name -> google.protobuf.Duration
+	3,  // 20: port67.admin.v1.ListSubnetsResponse.subnets:type_name -> port67.admin.v1.Subnet
+	3,  // 21: port67.admin.v1.GetSubnetResponse.subnet:type_name -> port67.admin.v1.Subnet
+	16, // 22: port67.admin.v1.GetSubnetUsageResponse.series:type_name -> port67.admin.v1.UsageSeries
+	17, // 23: port67.admin.v1.UsageSeries.samples:type_name -> port67.admin.v1.UsageSample
+	31, // 24: port67.admin.v1.UsageSample.time:type_name -> google.protobuf.Timestamp
+	32, // 25: port67.admin.v1.DraftSubnetRequest.update_mask:type_name -> google.protobuf.FieldMask
+	27, // 26: port67.admin.v1.DraftSubnetRequest.options:type_name -> port67.admin.v1.DraftSubnetRequest.OptionsEntry
+	32, // 27: port67.admin.v1.DraftPoolRequest.update_mask:type_name -> google.protobuf.FieldMask
+	28, // 28: port67.admin.v1.DraftPoolRequest.options:type_name -> port67.admin.v1.DraftPoolRequest.OptionsEntry
+	29, // 29: port67.admin.v1.DraftOptionsRequest.options:type_name -> port67.admin.v1.DraftOptionsRequest.OptionsEntry
+	26, // 30: port67.admin.v1.ListOptionsResponse.options:type_name -> port67.admin.v1.SettableOption
+	6,  // 31: port67.admin.v1.ListOptionsResponse.inherited:type_name -> port67.admin.v1.EffectiveSettings
+	10, // 32: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
+	12, // 33: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
+	14, // 34: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
+	18, // 35: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
+	20, // 36: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
+	22, // 37: port67.admin.v1.SubnetService.DraftOptions:input_type -> port67.admin.v1.DraftOptionsRequest
+	24, // 38: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
+	11, // 39: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
+	13, // 40: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
+	15, // 41: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
+	19, // 42: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
+	21, // 43: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
+	23, // 44: port67.admin.v1.SubnetService.DraftOptions:output_type -> port67.admin.v1.DraftOptionsResponse
+	25, // 45: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
+	39, // [39:46] is the sub-list for method output_type
+	32, // [32:39] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_subnet_proto_init() }

@@ -105,7 +105,11 @@ func (s *Service) ListAPITokens(ctx context.Context, req *adminv1.ListAPITokensR
 	for i := range tokens {
 		t := &tokens[i]
 		if (req.GetLogins() || !t.Session) && (req.GetAccount() == "" || req.GetAccount() == t.Account) {
-			all = append(all, s.tokenOf(t))
+			a, _ := book.Account(t.Account)
+			out := s.tokenOf(t)
+			out.EffectiveRole = adminv1.Role(min(a.Role, t.Role))
+			out.AccountDisabled = a.Disabled
+			all = append(all, out)
 		}
 	}
 	page, next, err := api.PageOf(all, req.GetPageToken(), req.GetPageSize(), (*adminv1.APIToken).GetId)

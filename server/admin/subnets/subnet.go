@@ -74,6 +74,7 @@ func (s *Service) GetSubnet(ctx context.Context, req *adminv1.GetSubnetRequest,
 			resp.Subnet = s.subnetOf(v, sub)
 			resp.Subnet.Settings = settingsWithSources(v.Config().Config, prefix, sub.Effective,
 				v.Config().Levels(sub, nil, nil, nil))
+			resp.Subnet.Overrides = overridesOf(v.Config(), sub)
 		}
 	})
 	if err != nil {
@@ -131,7 +132,16 @@ func poolOf(v storage.View, p *config.CompiledPool) *adminv1.Pool {
 	return &adminv1.Pool{
 		Range: p.Range.String(), Name: p.Name, Note: p.Note, Classes: p.Classes, Usage: usageOf(v, p),
 		From: momentOf(p.From), Until: momentOf(p.Until), Length: uint32(p.Length), Limit: p.Limit,
+		Closed: whyClosed(v, p),
 	}
+}
+
+// whyClosed returns the field closed of a pool.
+func whyClosed(v storage.View, p *config.CompiledPool) string {
+	if v.ClosedUntil(p) != 0 {
+		return "is closed to new clients while it recovers"
+	}
+	return p.ClosedAt(config.Moment(time.Now().Unix()))
 }
 
 // sum returns a + b, saturating at math.MaxUint64.

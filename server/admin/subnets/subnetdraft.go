@@ -215,7 +215,10 @@ func (s *Service) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 		return nil, err
 	}
 	d.pools, d.options = "range", req.GetOptions()
-	values := map[string]string{"name": quoted(req.GetName()), "note": quoted(req.GetNote())}
+	values := map[string]string{"name": quoted(req.GetName()), "note": quoted(req.GetNote()), "length": ""}
+	if req.GetLength() > 0 {
+		values["length"] = fmt.Sprint(req.GetLength())
+	}
 	fields := req.GetUpdateMask().GetPaths()
 	if req.GetUpdateMask() == nil {
 		fields = []string{"range"}
@@ -232,7 +235,7 @@ func (s *Service) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 		return nil, api.ErrNotFound("subnet", d.prefix.String(), "not configured")
 	}
 	if adds {
-		d.part.Pool, fields = len(d.subnet.Pools), []string{"name", "note"}
+		d.part.Pool, fields = len(d.subnet.Pools), []string{"name", "note", "length"}
 		err = d.add("the list of pools", values["range"])
 	} else {
 		err = d.choosePool(req.GetPool())
@@ -241,7 +244,7 @@ func (s *Service) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 	case err != nil:
 	case req.GetDelete():
 		err = d.edit("the list of pools", d.part.Remove)
-	case !adds && req.GetUpdateMask() == nil && values["name"]+values["note"] != "":
+	case !adds && req.GetUpdateMask() == nil && values["name"]+values["note"]+values["length"] != "":
 		err = api.ErrField("update_mask", "missing: it must name the fields to change")
 	default:
 		err = d.changePool(values, fields)
@@ -274,8 +277,8 @@ func (d *subnetDraft) changePool(values map[string]string, fields []string) erro
 				return err
 			}
 		} else if field != "options" {
-			return api.ErrField("update_mask", "%q cannot be changed here: use one of range, name, note, options",
-				field)
+			return api.ErrField("update_mask", "%q cannot be changed here: use one of range, name, note, "+
+				"length, options", field)
 		}
 	}
 	return d.setOptions(d.options)
@@ -338,6 +341,8 @@ func (d *subnetDraft) errFields(problems []configfile.Problem) error {
 		if name := d.optionAt(p.Path); name != "" {
 			field = "options." + name
 		} else if last := below[strings.LastIndexByte(below, '.')+1:]; last == "name" || last == "note" {
+			field = last
+		} else if last == "length" && d.part.Pool != configfile.Whole {
 			field = last
 		} else if strings.HasPrefix(below, "pools") {
 			field = d.pools

@@ -82,6 +82,26 @@ func TestDraftPool(t *testing.T) {
 	}
 }
 
+func TestDraftPool_DelegatedPrefixes(t *testing.T) {
+	const head, pool = "subnets:\n  - prefix: 2001:db8:67::/64\n", "2001:db8:1000::/48"
+	draft := func(text string, req *adminv1.DraftPoolRequest) (string, error) {
+		req.Prefix = "2001:db8:67::/64"
+		got, err := admintest.SubnetClient(t, text).DraftPool(admintest.Deadline(t), req)
+		return admintest.TextOf(got), err
+	}
+	added, err := draft(head, &adminv1.DraftPoolRequest{Range: pool, Length: 56})
+	if err != nil || !strings.Contains(added, "length: 56") {
+		t.Fatalf("got %v,\n%s\nwant a pool with the length 56", err, added)
+	}
+	mask := &fieldmaskpb.FieldMask{Paths: []string{"length"}}
+	changed, err := draft(added, &adminv1.DraftPoolRequest{Pool: pool, Length: 60, UpdateMask: mask})
+	if want := strings.Replace(added, "56", "60", 1); err != nil || changed != want {
+		t.Errorf("got %v,\n%s\nwant\n%s", err, changed, want)
+	}
+	_, err = draft(head, &adminv1.DraftPoolRequest{Range: pool, Length: 40})
+	admintest.WantField(t, err, "length")
+}
+
 // In an existing subnet, only the settings that the request names are rewritten.
 func TestDraftSubnet_Change(t *testing.T) {
 	const before = `subnets:
