@@ -66,8 +66,8 @@ func auditList(inv *invocation.Invocation) *cobra.Command {
 					"+CHANGE", "+VALUES",
 				}}
 				for _, r := range all.GetRecords() {
-					table.Add(r.GetNumber(), output.Clock(r.GetTime()), output.OrNone(r.GetAuthor()), roleWord(r.GetRole()),
-						r.GetSource(), r.GetMethod(), auditSubject(r), r.GetOutcome(), r.GetRevision(),
+					table.Add(fmt.Sprint(r.GetNumber()), output.Clock(r.GetTime()), output.OrNone(r.GetAuthor()),
+						roleWord(r.GetRole()), r.GetSource(), r.GetMethod(), auditSubject(r), r.GetOutcome(), r.GetRevision(),
 						output.OrNone(r.GetDescription()), describeValues(r.GetDiff()))
 				}
 				return table.Print(inv.Out, wide)
@@ -76,7 +76,8 @@ func auditList(inv *invocation.Invocation) *cobra.Command {
 	}
 	c.Flags().Int32Var(&limit, "limit", 50, "show at most this many records")
 	c.Flags().StringVar(&req.Author, "user", "", "only changes by this user, also through login links")
-	c.Flags().StringVar(&req.Search, "search", "", "only records that contain this text")
+	c.Flags().StringVar(&req.Search, "search", "",
+		"only records that contain this text, or that are about a subnet with this text in its name")
 	return inv.Reads(c)
 }
 

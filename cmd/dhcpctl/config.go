@@ -260,7 +260,7 @@ and comment. With -o wide, up to ten changes of each revision are named.`,
 			return inv.Show(resp, func(wide bool) error {
 				table := output.Table{Columns: []string{"REVISION", "TIME", "AUTHOR", "CHANGES", "COMMENT"}}
 				for _, r := range resp.GetRevisions() {
-					table.Add(r.GetRevision(), output.Clock(r.GetCreateTime()), output.OrNone(r.GetAuthor()),
+					table.Add(fmt.Sprint(r.GetRevision()), output.Clock(r.GetCreateTime()), output.OrNone(r.GetAuthor()),
 						revisionChanges(r, wide), output.OrNone(r.GetComment()))
 				}
 				return inv.List(&table, wide, "no configuration yet")

@@ -159,7 +159,11 @@ func devicePage(inv *invocation.Invocation, c *cobra.Command, d *adminv1.Device,
 	var p output.Pairs
 	bound := boundLeases(d)
 	for _, l := range bound {
-		p.Add("address", fmt.Sprintf("%s, lease ends %s, booked until %s", l.GetAddress(), leaseEnd(l),
+		ends := "ends"
+		if end := l.GetEndTime(); end != nil && end.AsTime().Before(time.Now()) {
+			ends = "ended"
+		}
+		p.Add("address", fmt.Sprintf("%s, lease %s %s, booked until %s", l.GetAddress(), ends, leaseEnd(l),
 			output.LeaseUntil(l)))
 	}
 	if len(bound) == 0 {

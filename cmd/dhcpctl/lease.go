@@ -222,8 +222,9 @@ func keptNotes(inv *invocation.Invocation, leases []*adminv1.Lease) {
 			"subnet, later leases are free as soon as they are released\n", n)
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_DECLINED]; n > 0 {
-		fmt.Fprintf(inv.Err, "%d declined: in use by another device, out of service until REUSABLE; dhcpctl lease "+
-			"clear-declined ends the quarantine, and decline.quarantine sets its duration\n", n)
+		fmt.Fprintf(inv.Err, "%d declined: found in use, or quarantined by an operator; out of service until "+
+			"REUSABLE; dhcpctl lease clear-declined ends the quarantine, and decline.quarantine sets its "+
+			"duration\n", n)
 	}
 }
 

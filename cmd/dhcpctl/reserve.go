@@ -12,6 +12,7 @@ import (
 
 	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/reservationapi"
@@ -49,7 +50,7 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			l, err := getLease(inv, c, args[0])
 			if status.Code(err) == codes.NotFound {
-				return fmt.Errorf("lease %s: no client has had this address: use dhcpctl reservation add --address %s "+
+				return fmt.Errorf("lease %s: the address has no lease: use dhcpctl reservation add --address %s "+
 					"--hardware …", args[0], args[0])
 			}
 			if err != nil {
@@ -71,7 +72,7 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 		},
 	}
 	c.Flags().StringVar(&hostname, "hostname", "",
-		"host name for the client (default: the host name in the lease; empty: none)")
+		"host name for the client (default: the name that it has sent, if that is a valid host name; empty: none)")
 	cli.AllowEmpty(c.Flags(), "hostname")
 	c.Flags().StringVar(&by, "by", byHardware, "identify the client by hardware, client-id or both")
 	c.Flags().BoolVar(&place, "place", false,
@@ -105,7 +106,7 @@ func reservationOf(l *adminv1.Lease) (*adminv1.Reservation, error) {
 		return nil, fmt.Errorf("lease %s: the address is already reserved: see dhcpctl reservation list --search "+
 			"%s, and change the reservation with dhcpctl reservation update %s", a, a, a)
 	case l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_DECLINED:
-		return nil, fmt.Errorf("lease %s: declined, because another device uses the address: find that device, "+
+		return nil, fmt.Errorf("lease %s: the address is in quarantine: make sure that no other device uses it, "+
 			"then run dhcpctl lease clear-declined %s", a, a)
 	case l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_OFFERED:
 		return nil, fmt.Errorf("lease %s: only offered, and not accepted by the client yet: wait until it is bound",
@@ -114,6 +115,9 @@ func reservationOf(l *adminv1.Lease) (*adminv1.Reservation, error) {
 		return nil, errors.New("lease " + a + ": its subnet is no longer configured: add the subnet first")
 	}
 	r := &adminv1.Reservation{Subnet: l.GetSubnet(), Address: a, Hostname: l.GetHostname()}
+	if l.GetReservationName() == "" && output.DeviceName(l) != l.GetHostname() {
+		r.Hostname = "" // The lease has only a substitute for the name that the device has sent.
+	}
 	if strings.Contains(a, "/") { // A delegated prefix.
 		r.Address, r.Prefix = "", a
 	}

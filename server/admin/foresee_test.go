@@ -243,3 +243,20 @@ func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {
 	admintest.WantWords(t, all, nil, "the reserved devices in 10.1.0.0/24 wait for a quorum",
 		"serves the reserved devices in 10.2.0.0/24; a new machine")
 }
+
+// The console shows these texts too, so they name whole commands.
+func TestAdvice_WithoutANodeIsAWholeCommand(t *testing.T) {
+	c := &admintest.ThirdDown{Cluster: admintest.Sample(t)}
+	conn := admintest.Connect(t, c)
+	c.Apply(admintest.Bind(admintest.Client(0x71, ""), "10.67.0.0/16", "10.67.1.71"))
+	c.Down.Store(true)
+	_, err := adminv1.NewLeaseServiceClient(conn).DeleteLease(admintest.Deadline(t),
+		&adminv1.DeleteLeaseRequest{Address: "10.67.1.71", Force: true})
+	if want := "dhcpctl lease delete 10.67.1.71 --force --without-node n3"; err == nil ||
+		!strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+	warnings := admintest.AddRecord(t, adminv1.NewReservationServiceClient(conn),
+		&adminv1.Reservation{Address: "10.67.1.71", Hardware: []string{"02:67:00:00:00:72"}})
+	admintest.WantWords(t, warnings, nil, "dhcpctl reservation update 10.67.1.71 --old-device-gone --without-node n3")
+}

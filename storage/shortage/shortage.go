@@ -309,9 +309,6 @@ func (s *Shortage) uses() []string {
 // describeReserved describes why the client cannot get its reserved address.
 func (s *Shortage) describeReserved() string { return s.reserved.Reason(s.until(s.reserved.Until)) }
 
-// Accuser returns the client that declined the address of l, or "a node" if a probe found the address in use.
-func Accuser(l *lease.Lease) string { return blocked.Accuser(l) }
-
 // until describes the time that remains until at.
 func (s *Shortage) until(at lease.Instant) string {
 	if at == lease.Never {

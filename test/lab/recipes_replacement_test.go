@@ -187,7 +187,7 @@ func (w workshop) replaceWithoutNode() {
 	w.must(w.WaitDead(w.t.Context(), 1, 3))
 	w.leader()
 	command := "reservation update db --old-device-gone --hardware " + w.card(8)
-	w.says(command, "can add --without-node n3")
+	w.says(command, "--force --without-node n3")
 	w.says("reservation list", w.card(2))
 	w.says(command+" --without-node n3", "Will that device stay off until 2")
 	w.says(command+" --without-node n3 --yes", "keep that device off until 2")

@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 	"encoding/hex"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"port67/server/admin/reservations"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/config"
 	"port67/storage/history"
 )
 
@@ -52,12 +54,17 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 		}
 	}
 	var trail access.Trail
-	if err := s.Read(ctx, req.GetStale(), func(v storage.View) { trail = v.Trail() }); err != nil {
+	var conf *config.Compiled
+	if err := s.Read(ctx, req.GetStale(), func(v storage.View) {
+		trail = v.Trail()
+		conf = v.Config()
+	}); err != nil {
 		return nil, err
 	}
 	resp, describe := &adminv1.ListAuditResponse{}, s.describer(ctx)
 	records, search := trail.Records(), api.SearchFor(req.GetSearch())
 	api.AddSenders(ctx, s.Backend, &search)
+	subnets := subnetsNamed(conf, &search)
 	pageLen := 0
 	ended := map[access.Origin]int{} // The record of an action's end takes the place of its first record.
 	for i := len(records) - 1; i >= 0; i-- {
@@ -68,7 +75,7 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 			ended[r.Origin]--
 			continue
 		}
-		if r.Number >= before || !wanted(req, &search, r, describe) {
+		if r.Number >= before || !wanted(req, &search, subnets, r, describe) {
 			continue
 		}
 		if len(resp.Records) == size || pageLen > pageLenMax {
@@ -127,8 +134,32 @@ func (s *Service) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditRecor
 	return resp, nil
 }
 
-// wanted reports whether a record matches the request.
-func wanted(req *adminv1.ListAuditRequest, search *api.Search, r *access.Record,
+// subnetsNamed returns the subnets whose names contain the search text. conf may be nil.
+func subnetsNamed(conf *config.Compiled, search *api.Search) (named []netip.Prefix) {
+	if conf == nil || search.IsEmpty() {
+		return nil
+	}
+	for _, sub := range conf.Subnets() {
+		if search.Text.In(sub.Name) {
+			named = append(named, sub.Prefix)
+		}
+	}
+	return named
+}
+
+// namesAddressIn reports whether one of the words is an address or a prefix in one of the subnets.
+func namesAddressIn(subnets []netip.Prefix, words []string) bool {
+	return slices.ContainsFunc(words, func(word string) bool {
+		a := api.StartOf(word)
+		if !a.IsValid() {
+			a = api.StartOf(strings.TrimSuffix(word, ":"))
+		}
+		return a.IsValid() && slices.ContainsFunc(subnets, func(p netip.Prefix) bool { return p.Contains(a) })
+	})
+}
+
+// wanted reports whether a record matches the request. subnets are those that the search names.
+func wanted(req *adminv1.ListAuditRequest, search *api.Search, subnets []netip.Prefix, r *access.Record,
 	describe func(*access.Record) *adminv1.AuditRecord,
 ) bool {
 	switch {
@@ -143,8 +174,9 @@ func wanted(req *adminv1.ListAuditRequest, search *api.Search, r *access.Record,
 	described := describe(r)
 	description := described.GetDescription()
 	separates := func(c rune) bool { return strings.ContainsRune(" ,;()", c) }
+	words := strings.FieldsFunc(r.Subject+" "+description, separates)
 	return search.In(description) || search.In(textsOf(described.GetDiff())...) ||
-		search.HasSenders() && search.In(strings.FieldsFunc(r.Subject+" "+description, separates)...)
+		search.HasSenders() && search.In(words...) || len(subnets) > 0 && namesAddressIn(subnets, words)
 }
 
 // ExportAudit streams the stored audit records, oldest first.

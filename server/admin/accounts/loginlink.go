@@ -401,8 +401,10 @@ func (l *linkOrigins) get(secret string) (*linkOrigin, bool) {
 }
 
 // isBy reports whether author is the named user, or a login in whose name the user appears. Release 1.0.0
-// stored authors with their marks.
+// stored authors with their marks. A local user may be named without the way, such as "via socket".
 func isBy(author, user string) bool {
 	_, unmarked := makersOf(&access.Token{Name: author, Session: true})
-	return author == user || strings.Contains(actsAs+unmarked+actsAs, actsAs+user+actsAs)
+	names := actsAs + unmarked + actsAs
+	return author == user || strings.Contains(names, actsAs+user+actsAs) ||
+		strings.Contains(names, actsAs+user+" via ")
 }

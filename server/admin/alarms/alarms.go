@@ -16,6 +16,7 @@ import (
 	"port67/storage/lease"
 	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
+	"port67/storage/reservation/blocked"
 	"port67/storage/shortage"
 )
 
@@ -249,7 +250,7 @@ func (fi *Evaluator) addQuarantines(alarms raised) {
 				details, remedy := shortage.Quarantine(v, &l)
 				alarms.add(reservationBlocked.of(l.Addr.String(), &Alarm{
 					Subject: "address " + l.Addr.String(), Remedy: remedy, Address: l.Addr.String(),
-					Text:   "reserved, but out of service: " + shortage.Accuser(&l) + " found it in use",
+					Text:   "reserved, but out of service: " + blocked.DescribeQuarantine(v, &l),
 					Subnet: sub.Home().Prefix.String(), Details: details,
 				}))
 			}

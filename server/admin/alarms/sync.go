@@ -42,13 +42,13 @@ func staleSync(b api.Backend) []Impairment {
 	switch {
 	case state.Every > 0 && l.isDue():
 		l.Trouble = "no run has reported, although one is due every " + config.FormatSeconds(state.Every)
-		l.Remedy = fmt.Sprintf("on %s, check the timer or job, its token, and its interval in --every: "+
-			"systemctl status port67-sync.timer port67-sync; %s", state.Host, syncEndRemedy)
+		l.Remedy = fmt.Sprintf("on %s, check the timer or job, its token, and the interval that its dhcpctl sync "+
+			"command states: systemctl status port67-sync.timer port67-sync; %s", state.Host, syncEndRemedy)
 	case state.Trouble != "" && (!state.Trial || state.Every > 0 || silence < syncTrialMax):
 		l = lag{
 			Trouble: "the last run has failed: " + state.Trouble,
-			Remedy: fmt.Sprintf("correct the cause on %s, where the command with --dry-run shows all reasons; the "+
-				"next good run ends the alarm; %s", state.Host, syncEndRemedy),
+			Remedy: fmt.Sprintf("correct the cause on %s, where a dry run of its dhcpctl sync command shows all "+
+				"reasons; the next good run ends the alarm; %s", state.Host, syncEndRemedy),
 			age: max(0, ageOf(b, state.Since)),
 		}
 	}

@@ -91,20 +91,21 @@ func (b Backend) describeBooking(k *blocked.Block, out *adminv1.BlockedAddress) 
 	out.Cause = blocked.Booked
 	if away := out.GetMissingNodes(); len(away) > 0 {
 		out.Remedy += ". That command needs every node, so it is refused without " + humanize.List(away, "and") +
-			b.withoutRemedy(k.Addr, away)
+			b.withoutRemedy(k.Addr, k.RemedyCommand(), away)
 	}
 }
 
 // AllRespond reports whether every member responds. Otherwise a block with the cause BeingFreed lasts.
 func (b Backend) AllRespond() bool { return len(silentMembers(b.Cluster.Status())) == 0 }
 
-// withoutRemedy continues a text with the way to free a without these members, if there is one.
-func (b Backend) withoutRemedy(a netip.Addr, away []string) string {
+// withoutRemedy continues a text with the way to free a by a command without these members, if there is
+// one.
+func (b Backend) withoutRemedy(a netip.Addr, command string, away []string) string {
 	if _, err := force.Without(EveryMember{Backend: b}, a, away); err != nil {
 		return ""
 	}
-	return ". If the old device stays off until its booking ends, an administrator can add --without-node " +
-		strings.Join(away, ",")
+	return ". If the old device stays off until its booking ends, an administrator can run " +
+		command + " --without-node " + strings.Join(away, ",")
 }
 
 // WaitReason describes the wait of k.

@@ -68,7 +68,7 @@ func (d Deletion) OutcomeOf(l *lease.Lease, r storage.Result, cause error) error
 	unit := UnitOf(l).String()
 	err := EveryMember{d.Backend, "lease " + unit}.Outcome(r, cause, "may still give "+unit+" to its old client")
 	if missing := new(force.MissingError); errors.As(cause, &missing) {
-		AsCall(err).Text += d.withoutRemedy(l.Addr, missing.Names)
+		AsCall(err).Text += d.withoutRemedy(l.Addr, "dhcpctl lease delete "+unit+" --force", missing.Names)
 	}
 	return err
 }

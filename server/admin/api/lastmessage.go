@@ -20,6 +20,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/lastseen"
 	"port67/storage/config"
+	"port67/storage/config/blocklist"
 	"port67/storage/lease"
 	"port67/storage/membership"
 )
@@ -149,9 +150,24 @@ func (m *LastMessage) Describe(conf *config.Compiled) *adminv1.LastMessage {
 	if label != "" {
 		way += " (" + label + ")"
 	}
-	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", humanize.DurationInOneUnit(time.Since(m.Time)), way,
-		m.DescribeOutcome())
+	result := m.DescribeOutcome()
+	if m.Outcome == outcome.Filtered && conf != nil && m.isBlockedIn(conf.Config) {
+		result = "no answer, because the device is blocked"
+	}
+	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", humanize.DurationInOneUnit(time.Since(m.Time)), way, result)
 	return out
+}
+
+// isBlockedIn reports whether c blocks the sender of m.
+func (m *LastMessage) isBlockedIn(c *config.Config) bool {
+	for i := range c.Classes {
+		ids, _ := blocklist.Read(&c.Classes[i])
+		if slices.Contains(ids, blocklist.Identifier{Value: m.Hardware}) ||
+			m.IsIPv6() && slices.Contains(ids, blocklist.Identifier{IsDUID: true, Value: m.Client.DUID()}) {
+			return true
+		}
+	}
+	return false
 }
 
 // addresses returns the addresses and prefixes in the reply.

@@ -206,7 +206,7 @@ func refusalKind(r storage.Refusal) string {
 func RefusalText(r storage.Refusal) string {
 	switch r {
 	case storage.NoSuchLease:
-		return "no lease: no client has had this address"
+		return "no lease: no client has had this address, or its lease was deleted"
 	case storage.StillBooked:
 		return "still booked for its client: wait, or force the deletion if the device is off"
 	case storage.NotHolder:

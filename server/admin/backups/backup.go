@@ -110,9 +110,9 @@ func adviseStale(ctx context.Context, err error) error {
 	if !noAnswer && !errors.Is(err, storage.ErrNoLeader) {
 		return err
 	}
-	remedy := "add --stale"
+	remedy := "add --stale to dhcpctl backup create"
 	if !isLocal(ctx) {
-		remedy = "run the command as root on the node, with --stale"
+		remedy = "run dhcpctl backup create FILE --passphrase-file FILE --stale as root on the node"
 	}
 	return api.ErrReason(codes.Unavailable, api.ReasonNoQuorum,
 		"no backup was created, because this node has no quorum: "+

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -16,6 +17,8 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
+	"port67/server/admin/leases"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
@@ -110,7 +113,7 @@ func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDevice
 		Source:   source,
 		Revision: now.Revision,
 		Block:    b.message(),
-		Notes:    blockNotes(b, t),
+		Notes:    blockNotes(b, t, s.Cluster.Wall(now.Now)),
 		Comment:  strings.TrimSuffix("block "+b.identifiers[0].String()+": "+b.reason, ": "),
 	}, nil
 }
@@ -245,6 +248,56 @@ func withoutOtherBlocks(classes []*adminv1.ExplainClass, c *config.Config) []*ad
 	})
 }
 
+// nameBlock replaces the general words about an ignored client in x, if a block is the only cause.
+func nameBlock(x *adminv1.ExplainResponse, c *config.Config) {
+	if x.GetOutcome() != outcome.Filtered.String() {
+		return
+	}
+	names := ignoringClasses(x, c)
+	for _, b := range blocksIn(c) {
+		if slices.Equal(names, []string{b.class}) {
+			x.OutcomeMeaning = "The device is blocked."
+			x.OutcomeRemedy = "If the device should be served, unblock it: dhcpctl block delete " +
+				b.identifiers[0].String()
+			x.OutcomeAdvice = new(x.GetOutcomeRemedy())
+		}
+	}
+}
+
+// hasEnded reports whether a lease has ended for its client at the time now. The lease stays bound until its
+// booking ends.
+func hasEnded(l *adminv1.Lease, now time.Time) bool {
+	return l.GetEndTime() != nil && !l.GetEndTime().AsTime().After(now)
+}
+
+// endBlockedLeases turns the ended leases of blocked devices into past leases. Any other device may have
+// renewed its lease at a node that has forgotten the renewal since.
+func (s *Service) endBlockedLeases(ctx context.Context, r *roster) {
+	blocks := indexBlocks(r.now.Config)
+	if len(blocks) == 0 {
+		return
+	}
+	var traces []*trace
+	var held []*adminv1.Lease
+	for i := range r.traces[:r.leases] {
+		t := &r.traces[i]
+		if t.kind != boundLease || blocks.of(deviceIdentifier{t.by, t.id}) == nil {
+			continue
+		}
+		var l lease.Lease
+		s.Cluster.Read(func(v storage.View) { l, _ = v.Lease(t.addr) })
+		traces = append(traces, t)
+		held = append(held, s.LeaseOf(&l, r.now.Compiled, r.now.Now))
+	}
+	leases.AddHeard(ctx, s.Backend, held)
+	now := s.Cluster.Wall(r.now.Now)
+	for i, l := range held {
+		if hasEnded(l, now) {
+			traces[i].kind = pastLease
+		}
+	}
+}
+
 // blockIndex finds a block by any of its identifiers.
 type blockIndex map[deviceIdentifier]*block
 
@@ -330,8 +383,8 @@ func parseReason(words string) (string, error) {
 }
 
 // blockNotes says what the block b means for the device t.
-func blockNotes(b *block, t *target) []string {
-	notes := []string{leaseNote(b, t.known)}
+func blockNotes(b *block, t *target, now time.Time) []string {
+	notes := []string{leaseNote(b, t.known, now)}
 	if len(t.known.GetReservations()) > 0 {
 		notes = append(notes, "The reservations stay, but a blocked device does not get its reserved address.")
 	}
@@ -347,12 +400,12 @@ func blockNotes(b *block, t *target) []string {
 }
 
 // leaseNote says how long a blocked device keeps its addresses. d may be nil.
-func leaseNote(b *block, d *adminv1.Device) string {
+func leaseNote(b *block, d *adminv1.Device, now time.Time) string {
 	var kept []string
 	for _, l := range d.GetLeases() {
 		card := l.GetHardwareAddress()
 		blocked := card == "" || slices.Contains(b.words(byHardware), card)
-		if l.GetStatus() != adminv1.LeaseStatus_LEASE_STATUS_BOUND || !blocked {
+		if l.GetStatus() != adminv1.LeaseStatus_LEASE_STATUS_BOUND || !blocked || hasEnded(l, now) {
 			continue
 		}
 		until := "permanently"

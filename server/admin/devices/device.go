@@ -122,7 +122,7 @@ func (s *Service) findDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		}
 		if now.Compiled != nil && link == "" {
 			d.out.Advice = slices.Concat(s.sourceAdvice(d, now.Compiled), s.bookingAdvice(d, would, &now),
-				d.advise(would, now.Compiled))
+				s.quarantineAdvice(d, now.Now), d.advise(would, now.Compiled))
 			d.addPools(now.Compiled)
 		}
 	}
@@ -165,6 +165,14 @@ func (p scopedReservation) name() string {
 		return cmp.Or(p.record.Name, p.record.Hostname)
 	}
 	return p.reservation.Hostname
+}
+
+// places returns the values of the relay agent that the reservation names.
+func (p scopedReservation) places() []string {
+	if p.record != nil { // allReservations may have overwritten p.reservation.
+		return reservations.AppendPlaces(nil, config.FromRecord(p.record))
+	}
+	return reservations.AppendPlaces(nil, p.reservation)
 }
 
 // apiReservation converts p for the API.

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/alarms"
@@ -14,26 +15,45 @@ import (
 	"port67/server/boot"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation/blocked"
 )
 
-// advise returns what to do about a device, in one paragraph per problem. would holds the forecasts, by
-// whether they are for IPv6.
-func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Compiled) (advice []string) {
+// quarantineAdvice says why addresses of a device are out of service.
+func (s *Service) quarantineAdvice(d *device, now lease.Instant) (advice []string) {
 	var declined []string
-	bound := map[bool]bool{} // by whether the lease is for IPv6
-	for _, l := range d.out.GetLeases() {
-		if l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND {
-			bound[strings.Contains(l.GetAddress(), ":")] = true
-		} else if l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_DECLINED {
-			declined = append(declined, l.GetAddress())
+	for i := range d.has[:len(d.out.GetLeases())] {
+		l := &d.has[i]
+		if l.StatusAt(now) != lease.Declined {
+			continue
+		}
+		var byOperator bool
+		s.Cluster.Read(func(v storage.View) { byOperator = blocked.QuarantinedByOperator(v, l) })
+		if byOperator {
+			advice = append(advice, fmt.Sprintf("An operator has quarantined %v. To put the address back into "+
+				"service, run dhcpctl lease clear-declined %[1]v.", l.Addr))
+		} else {
+			declined = append(declined, l.Addr.String())
 		}
 	}
 	if len(declined) > 0 { // The cluster ignores further DECLINEs, so the device may not use a bound address.
 		advice = append(advice, "The device declined "+strings.Join(declined, ", ")+", because another host "+
 			"answered. Find that host. If the device declines every address, look for a host with proxy ARP on "+
 			"its link.")
+	}
+	return advice
+}
+
+// advise returns what to do about a device, in one paragraph per problem. would holds the forecasts, by
+// whether they are for IPv6.
+func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Compiled) (advice []string) {
+	bound := map[bool]bool{} // by whether the lease is for IPv6
+	for _, l := range d.out.GetLeases() {
+		if l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND {
+			bound[strings.Contains(l.GetAddress(), ":")] = true
+		}
 	}
 	if len(d.last)+len(bound) == 0 && d.identifiers[0].kind != byPlace && d.out.GetBlock() == nil {
 		advice = append(advice, "Restart the device. If still no message arrives, check its switch, VLAN and "+
@@ -90,6 +110,10 @@ func adviseOn(m *api.LastMessage, x *adminv1.ExplainResponse, conf *config.Compi
 	case servedWithoutQuorum(m):
 		return "Nothing. The device has a short lease from a node without a quorum, which the cluster stores at " +
 			"its next renewal."
+	case m.Leases[0].Addr.IsValid() && time.Since(m.Time) < time.Duration(m.Leases[0].Time)*time.Second:
+		return "The lease has ended in the cluster, but the device may use " +
+			lease.FormatUnit(m.Leases[0].Addr, m.Leases[0].Bits) + " until it renews. To end that use now, restart " +
+			"the device."
 	case m.Leases[0].Addr.IsValid():
 		return "The device has not asked again since its lease ended. If the device is running, restart it, and " +
 			"check its switch, VLAN and relay agent."

@@ -79,6 +79,7 @@ func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest,
 	}
 	resp.Assumed, resp.Packet = strings.Join(d.assumed, "; "), hex.EncodeToString(in.Payload)
 	resp.Classes = withoutOtherBlocks(resp.GetClasses(), conf.Config)
+	nameBlock(resp, conf.Config)
 	resp.LastMessage = last.Describe(conf)
 	if why := s.Explainer.Trouble(); why != "" {
 		resp.Steps = slices.Insert(resp.Steps, 0, &adminv1.ExplainStep{

@@ -179,6 +179,9 @@ func (f *deviceFilter) hasText(r *roster, d *summary) bool {
 				}
 			}
 		}
+		if t.kind == reserved && t.by == byPlace && text.In(r.extras[t.extra].places()...) {
+			return true
+		}
 		if t.vendor != 0 && text.In(r.vendors[t.vendor]) {
 			return true
 		}

@@ -230,7 +230,7 @@ func (s *Service) findReservations(now *configs.State, w *deviceQuery) (found ma
 	for p := range s.allReservations(now) {
 		r := p.reservation
 		is := w.reserved != nil && w.reserved(r) || w.part.Names(r.Hostname) ||
-			p.record != nil && w.part.Is(p.record.Name)
+			p.record != nil && w.part.Is(p.record.Name) || w.part.Is(reservations.AppendPlaces(nil, r)...)
 		found.take(w, p, is, func() bool {
 			if p.record != nil {
 				return search.InRecord(p.record)

@@ -102,6 +102,7 @@ func (s *Service) roster(ctx context.Context) (*roster, error) {
 		return l, nil
 	}
 	r := s.wholeRoster(ctx, now, s.askNodes(ctx))
+	s.endBlockedLeases(ctx, r)
 	if took := time.Since(began); took >= reuseFrom && ctx.Err() == nil {
 		s.Rosters.latest = r
 		time.AfterFunc(reuse*took, func() {

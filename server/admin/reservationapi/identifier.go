@@ -1,6 +1,8 @@
 package reservationapi
 
 import (
+	"bytes"
+	"fmt"
 	"strings"
 
 	"port67/internal/textfile"
@@ -14,6 +16,9 @@ func (e *Entry) AddIdentifier(list *[][]byte, value string) (err error) {
 	switch duid, isDUID := strings.CutPrefix(textfile.Trim(value), DUIDMark); {
 	case list == &e.Hardware:
 		b, err = config.ParseCard(textfile.Trim(value))
+		if err == nil && bytes.Count(b, []byte{0xff}) == len(b) {
+			err = fmt.Errorf("%s is the broadcast address: use the address of one device", config.FormatHardware(b))
+		}
 	case list == &e.ClientID && isDUID:
 		list = &e.DUID
 		duid, _, _ = strings.Cut(duid, "/") // A client's key ends with its identity association.

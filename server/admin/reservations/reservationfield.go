@@ -12,6 +12,7 @@ import (
 	"port67/server/admin/configs"
 	"port67/server/admin/reservationapi"
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/reservation"
 )
 
@@ -201,12 +202,23 @@ func (s *Search) inEntry() bool {
 	for _, l := range r.Labels {
 		s.fields = append(s.fields, l.Key+"="+l.Value)
 	}
+	s.fields = AppendPlaces(s.fields, &r.Reservation)
 	if s.identifies {
 		var room [256]byte
 		all := string(appendIdentifiers(room[:0], &r.Reservation))
 		s.fields = slices.AppendSeq(s.fields, strings.SplitSeq(all, "\x00"))
 	}
 	return s.words.In(s.fields...)
+}
+
+// AppendPlaces appends the circuit IDs, remote IDs and relay IDs of r, in the form that leases show.
+func AppendPlaces(to []string, r *config.Reservation) []string {
+	for _, values := range [...][][]byte{r.CircuitID, r.RemoteID, r.RelayID} {
+		for _, b := range values {
+			to = append(to, lease.OctetsText(string(b)))
+		}
+	}
+	return to
 }
 
 // appendIdentifiers appends the address, the prefix and the identifiers of s, separated by NUL. Their only

@@ -46,6 +46,8 @@ type Block struct {
 	Unproven bool
 	// several is true if Lease is one of several leases in a prefix. No declaration can tell them apart.
 	several bool
+	// byOperator is true if an operator has quarantined Lease.
+	byOperator bool
 }
 
 // Deletable reports whether a forced deletion of the lease is the remedy.
@@ -246,6 +248,7 @@ func (k *Block) judge(v storage.View, sub *config.CompiledSubnet, r *config.Rese
 		return
 	case l.Status == lease.Declined:
 		k.Cause = Declined
+		k.byOperator = QuarantinedByOperator(v, l)
 	case passes && k.isExact(l):
 		return
 	case sub.Link.Identity.OldDeviceGone && !k.several && bySetting.Covers(v, l):

@@ -3,6 +3,7 @@ package blocked
 import (
 	"cmp"
 	"fmt"
+	"sort"
 	"strings"
 
 	"port67/storage"
@@ -32,8 +33,8 @@ func (k *Block) Reason(until string) string {
 		until = " " + until
 	}
 	if k.Cause == Declined {
-		return fmt.Sprintf("%v, which is reserved for one client, is out of service%s: %s found it in use",
-			k.Addr, until, Accuser(l))
+		return fmt.Sprintf("%v, which is reserved for one client, is out of service%s: %s",
+			k.Addr, until, describeQuarantine(l, k.byOperator))
 	}
 	holder := k.Holder()
 	switch {
@@ -59,6 +60,9 @@ func (k *Block) Reason(until string) string {
 
 // Remedy says how to remove the lease in the way.
 func (k *Block) Remedy() string {
+	if k.byOperator {
+		return fmt.Sprintf("if the quarantine is no longer needed, run dhcpctl lease clear-declined %v", k.Addr)
+	}
 	if k.Cause == Declined {
 		return fmt.Sprintf("find the other device that uses %v, then put the address back into service: "+
 			"dhcpctl lease clear-declined %v", k.Addr, k.Addr)
@@ -70,14 +74,19 @@ func (k *Block) Remedy() string {
 	case k.HasIPv6: // A DHCPv6 client keeps its old address next to the new one.
 		gone = "that device is off"
 	}
-	command := k.FreeingCommand()
-	if k.ByHand {
-		command = "dhcpctl lease delete " + lease.FormatUnit(k.Lease.Addr, k.Lease.Bits) + " --force"
-	}
+	command := k.RemedyCommand()
 	if k.Unproven {
 		return fmt.Sprintf("if the holder is another device, and %s, run %s", gone, command)
 	}
 	return fmt.Sprintf("if %s, run %s, and restart this device", gone, command)
+}
+
+// RemedyCommand returns the command that removes the booked lease in the way.
+func (k *Block) RemedyCommand() string {
+	if k.ByHand {
+		return "dhcpctl lease delete " + lease.FormatUnit(k.Lease.Addr, k.Lease.Bits) + " --force"
+	}
+	return k.FreeingCommand()
 }
 
 // FreeingCommand returns the command that frees the reserved address or prefix.
@@ -90,10 +99,34 @@ func OtherIdentity(l *lease.Lease) string {
 	return fmt.Sprintf("%v, which may be its own firmware, installer or system", l.Client)
 }
 
-// Accuser returns the client that declined the address of l, or "a node" if a probe found the address in use.
-func Accuser(l *lease.Lease) string {
-	if storage.FoundInUse(l) {
-		return "a node"
+// DescribeQuarantine says who has taken the address of l out of service.
+func DescribeQuarantine(v storage.View, l *lease.Lease) string {
+	return describeQuarantine(l, QuarantinedByOperator(v, l))
+}
+
+func describeQuarantine(l *lease.Lease, byOperator bool) string {
+	switch {
+	case byOperator:
+		return "an operator has quarantined it"
+	case storage.FoundInUse(l):
+		return "a node found it in use"
 	}
-	return l.Client.String()
+	return l.Client.String() + " found it in use"
+}
+
+// QuarantinedByOperator reports whether an operator has taken the address of the declined lease l out of
+// service. Only the audit trail shows that, so the result is false once the trail has dropped the record.
+func QuarantinedByOperator(v storage.View, l *lease.Lease) bool {
+	trail := v.Trail()
+	records := trail.Records()
+	subject := "lease " + l.Addr.String()
+	first := sort.Search(len(records), func(i int) bool { return records[i].At >= l.Last })
+	for i := first; i < len(records) && records[i].At == l.Last; i++ {
+		r := &records[i]
+		if r.Method == "LeaseService/QuarantineLease" && r.Subject == subject &&
+			r.Outcome == storage.Granted.String() {
+			return true
+		}
+	}
+	return false
 }

@@ -55,7 +55,8 @@ func (a *account) explain(err error, server string) error {
 	}
 	switch code := refused.ErrorCode; {
 	case code == errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN:
-		return fmt.Errorf("the domain has no account %s: create it, or correct --principal", a.Principal())
+		return fmt.Errorf("the domain has no account %s: create it, or correct --principal in %s", a.Principal(),
+			a.replace)
 	case code == errorcode.KDC_ERR_PREAUTH_FAILED, code == errorcode.KRB_AP_ERR_BAD_INTEGRITY:
 		return a.oldKey()
 	case code == errorcode.KDC_ERR_CLIENT_REVOKED, code == errorcode.KDC_ERR_NAME_EXP:
@@ -71,8 +72,8 @@ func (a *account) explain(err error, server string) error {
 		return fmt.Errorf("the server %s does not support AES: allow AES for its account in the domain",
 			server)
 	case code == errorcode.KDC_ERR_WRONG_REALM, code == errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN && server == "":
-		return fmt.Errorf("the KDC does not belong to the domain %s: correct --kdc or --principal",
-			a.Domain())
+		return fmt.Errorf("the KDC does not belong to the domain %s: correct --kdc or --principal in %s",
+			a.Domain(), a.replace)
 	case code == errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN:
 		return fmt.Errorf("the domain %s has no DNS server %s: write its full name in ddns-zones as setspn -L "+
 			"lists it (DNS/…), and use an account of the server's own domain", a.Domain(), server)

@@ -176,8 +176,8 @@ func (a *account) ask(ctx context.Context, request []byte) ([]byte, error) {
 		}
 		return answer, nil
 	}
-	return nil, fmt.Errorf("no KDC of %s answers (%s): list domain controllers with --kdc, and allow the "+
-		"nodes to reach them on TCP port 88", a.Domain(), strings.Join(silent, "; "))
+	return nil, fmt.Errorf("no KDC of %s answers (%s): allow the nodes to reach the domain controllers on "+
+		"TCP port 88, or correct --kdc in %s", a.Domain(), strings.Join(silent, "; "), a.replace)
 }
 
 // askOne sends a request over TCP (RFC 4120 §7.2.2), because Active Directory tickets do not fit into a
