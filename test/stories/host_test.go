@@ -11,9 +11,7 @@ import (
 	"port67/cluster/clustertime"
 	"port67/cmd/port67d/demo"
 	"port67/cmd/port67d/node"
-	"port67/server"
 	"port67/server/dhcp"
-	"port67/server/dhcp/outcome"
 	"port67/server/listen"
 	"port67/storage/disk"
 )
