@@ -22,7 +22,7 @@ func rackWithCopy(t *testing.T, flags string) rack {
 
 func TestCopiedRecord_EndsWithItsSubnet(t *testing.T) {
 	r := rackWithCopy(t, "--name door")
-	r.says(0, "subnet delete rack --yes", `10.72.0.21 "db".*this command also deletes 2 reservations`)
+	r.says(0, "subnet delete rack --yes", `10.72.0.21 "db".*this command also deletes 2 reservations.* instead of leaving`)
 	r.says(0, "reservation list", "no reservations")
 }
 

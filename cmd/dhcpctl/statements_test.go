@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"port67/server/admin/admintest"
+	"port67/storage"
+	"port67/storage/lease"
 )
 
 func wantNoMatch(t *testing.T, what, got, pattern string) {
@@ -91,6 +93,15 @@ func TestStatement_BlockedDeviceAfterItsLease(t *testing.T) {
 	wantMatch(t, "explain", explained, `^Asked .*the device is blocked\n(?s:.*)filtered: The device is blocked.`)
 	followAdvice(t, ctl, explained, `dhcpctl (block delete \S+)`)
 	wantMatch(t, "explain", ctl(0, "explain", "--hardware", officeCard), `outcome +offered`)
+}
+
+func TestStatement_AnEndInThePast(t *testing.T) {
+	c, ctl := officeDevice(t, "desk")
+	var now lease.Instant
+	c.Read(func(v storage.View) { now = v.Clock() })
+	c.Stand(time.Since(c.Wall(now)) - 61*time.Minute) // The lease began 61 minutes ago.
+	c.ForgetClients("n1")
+	wantMatch(t, "device", ctl(0, "device", officeCard), `address +10.71.0.10, lease ended 2`)
 }
 
 func TestStatement_ExcludedRange(t *testing.T) {

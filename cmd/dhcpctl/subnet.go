@@ -480,7 +480,8 @@ func deleteSubnet(inv *invocation.Invocation, c *cobra.Command, e *configchange.
 		func(expected *uint64, dry bool) (configchange.Response, error) {
 			if len(changes) > 0 {
 				records := output.Count(uint64(len(changes)), "reservation") + " outside the file"
-				fmt.Fprintf(inv.Err, "note: this command also deletes %s\n", records)
+				fmt.Fprintf(inv.Err, "note: this command also deletes %s instead of leaving any without a subnet; "+
+					"a rollback does not restore reservations outside the file\n", records)
 				if err := inv.Confirm(c, "Delete %s and %s?", name, records); err != nil {
 					return nil, err
 				}
