@@ -28,11 +28,11 @@ type schema struct {
 	Properties  map[string]schema
 }
 
-// String returns the type of a field, with a link if it is a message.
+// String returns the type of a field.
 func (s schema) String() string {
 	switch name := strings.TrimPrefix(s.Ref, "#/definitions/"); {
 	case name != "":
-		return fmt.Sprintf("[%s](#%s)", name, strings.ToLower(name))
+		return "`" + name + "`"
 	case s.Items != nil:
 		return "list of " + s.Items.String()
 	case s.Properties["result"].Ref != "":
@@ -58,36 +58,23 @@ type calls map[string]map[string]struct {
 // TestDocument_IsTheTruth checks that docs/api.md matches the API's calls and their required roles.
 func TestDocument_IsTheTruth(t *testing.T) {
 	var api struct {
-		Tags        []struct{ Name, Description string }
-		Paths       calls
-		Definitions map[string]schema
+		Tags  []struct{ Name, Description string }
+		Paths calls
 	}
 	if err := json.Unmarshal(rest.OpenAPI, &api); err != nil {
 		t.Fatal(err)
 	}
 	var b strings.Builder
 	b.WriteString("# The admin API\n\n" +
-		"This page lists every HTTP and gRPC call with the lowest role that may make it, followed by the messages.\n" +
-		"To get started, see [REST](operations/console.md#rest) or [Go programs](operations/go.md).\n" +
+		"This page lists every HTTP and gRPC call with the lowest role that may make it.\n" +
+		"Each node describes the fields of the messages at `/openapi.json`.\n" +
+		"To get started, see [programs.md](operations/programs.md).\n" +
 		"Go programs use the package `port67/client`, with " +
 		"`replace port67 => git.example.org/port67.git v1.2.3` in go.mod.\n" +
 		"This page is generated from `proto/admin/v1` and `server/admin/authz`.\n")
 	for _, service := range api.Tags {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n", service.Name, service.Description)
 		api.Paths.write(&b, service.Name)
-	}
-	b.WriteString("\n## Messages\n")
-	for _, name := range slices.Sorted(maps.Keys(api.Definitions)) {
-		message := api.Definitions[name]
-		fmt.Fprintf(&b, "\n### %s\n", name)
-		if message.Description != "" {
-			fmt.Fprintf(&b, "\n%s\n", message.Description)
-		}
-		separate := "\n"
-		for _, field := range slices.Sorted(maps.Keys(message.Properties)) {
-			writeField(&b, separate, field, message.Properties[field])
-			separate = ""
-		}
 	}
 	const path = "../../docs/api.md"
 	if *update {
@@ -147,15 +134,15 @@ func (c calls) write(b *strings.Builder, service string) {
 			}
 			for _, p := range call.Parameters {
 				p.Ref, p.Properties = cmp.Or(p.Ref, p.Schema.Ref), p.Schema.Properties
-				writeField(b, "", p.Name, p.schema)
+				writeField(b, p.Name, p.schema)
 			}
 			fmt.Fprintf(b, "- returns %v\n", call.Responses["200"].Schema)
 		}
 	}
 }
 
-func writeField(b *strings.Builder, before, name string, s schema) {
-	fmt.Fprintf(b, "%s- `%s`: %v", before, name, s)
+func writeField(b *strings.Builder, name string, s schema) {
+	fmt.Fprintf(b, "- `%s`: %v", name, s)
 	if s.Description != "" {
 		b.WriteString(". " + strings.ReplaceAll(s.Description, "\n", "\n  "))
 	}
