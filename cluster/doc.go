@@ -47,5 +47,10 @@
 //
 // Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G26).
 //
+// # The pace of entries
+//
+// Entries start up to 2 ms apart, in proportion to their size. Longer pauses for small entries would delay
+// the ACKs, and save processor time only on a single node.
+//
 // This package is a shell.
 package cluster

@@ -43,5 +43,25 @@
 //	leasequery4.go  leasequery over UDP and TCP
 //	serverarp.go    RARP, which has no lease and therefore fewer steps
 //
+// # Other DHCP servers
+//
+// Servers that clients name in a REQUEST are listed separately, because some clients invent server
+// identifiers. Most servers answer by unicast, so these REQUESTs are often the only evidence. They cause a
+// warning if they persist and come from clients without an address: such clients are on the link now, and get
+// no address from the cluster even if they have invented the identifier.
+//
+// # The addresses of members
+//
+// Members register their IPv6 addresses separately, because their IPv4 addresses are also server identifiers.
+// They register only static addresses, because temporary addresses would change their records again and
+// again, and a node would lose a lease of its own cluster. Some DHCPv6 clients add their address as a /128
+// without a lifetime, which looks static. So a node does not register a /128 while the cluster has leased it
+// to the network card of its interface, or to a client whose card is unknown.
+//
+// # Suspected clones
+//
+// A node also suspects clones from the messages that it receives, and forgets them when it restarts. These
+// reports affect neither its readiness nor an upgrade.
+//
 // This package is a spine.
 package server

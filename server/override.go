@@ -93,7 +93,7 @@ func (s *Server) heedOverride(ctx context.Context, b *buffers4) outcome.Outcome 
 }
 
 // isOnlyCopy reports whether b was left to the copy through the relay agent that the client has named, and
-// that copy does not arrive in time. Other exchanges run meanwhile (design/dhcpv4.md#relay-agents).
+// that copy does not arrive in time. Other exchanges run meanwhile (see server/dhcp4/relay.go).
 func (s *Server) isOnlyCopy(ctx context.Context, b *buffers4) bool {
 	if !b.otherAgent.IsValid() || b.decision.Silence != outcome.OtherServer {
 		return false

@@ -231,8 +231,8 @@ func uplinkOf(p netip.Prefix, u config.Uplink) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom16(octets), 64)
 }
 
-// excuse applies the exceptions in limits.md#when-two-machines-can-have-one-address to a new lease. reserved
-// is the reservation of its address, or nil.
+// excuse applies the exceptions in safety.md to a new lease. reserved is the reservation of its address, or
+// nil.
 func (r *drawnRun) excuse(k *heldLease, reserved *config.CompiledReservation) {
 	if reserved != nil && reserved.OneDevice { // A setting says that the other device at the port is gone.
 		r.held = slices.DeleteFunc(r.held, func(o *heldLease) bool {

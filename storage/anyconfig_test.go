@@ -18,6 +18,17 @@ import (
 	"port67/test/bulk"
 )
 
+// The worlds vary the faults, and TestAnyConfig_P1 in storage varies the file. Each seed draws a
+// configuration, edits it, and plays one story to the state machine alone: changes, one of four kinds of
+// restore, or a take-over. A third of the backups come from the last feature level without ceilings. The
+// judge knows only what clients were told, and excuses only the exceptions in limits.md.
+//
+// A second test takes all keys and their levels from the tables of storage/config. It fails if a key is
+// neither drawn at each level that allows it, nor listed as one that the log does not read. A third test
+// fails if any client's lease time exceeds its ceiling.
+//
+//	go test ./storage -run AnyConfig -timeout 0 -configs 20000 -configs-from 1000000
+
 var (
 	drawnSeeds = flag.Uint64("configs", 0, "the number of seeds that the tests named TestAnyConfig play")
 	drawnFrom  = flag.Uint64("configs-from", 1, "the first of these seeds")
@@ -57,7 +68,7 @@ func storyOf(seed uint64) lossStory {
 }
 
 // No address goes to a client while the lease of another client runs, whatever the configuration is. The
-// judge knows only what the clients were told (design/testing.md#drawn-configurations).
+// judge knows only what the clients were told.
 func TestAnyConfig_P1(t *testing.T) {
 	failed := map[string][]uint64{}
 	grants := 0

@@ -7,6 +7,10 @@ import (
 	"slices"
 )
 
+// The last step of a replacement also revokes the client certificates of the old authority. A certificate
+// from before level 5 stays listed, although it is refused, because the state holds only its hash and cannot
+// tell it from a token.
+
 // ChangeAuthority is one step in the replacement of the cluster's certificate authority (level 5,
 // design/cluster.md#replacing-the-authority).
 type ChangeAuthority struct {

@@ -9,6 +9,12 @@ import (
 	"port67/storage/lease"
 )
 
+// Declined addresses do not count towards an address limit. So that declining cannot bypass the limit, a
+// circuit or class can have only as many declined addresses as its limit, but at least three.
+//
+// A reserved address is quarantined for only ten minutes, because only one client can use it. The client
+// keeps its temporary address until it starts again, or for one more quarantine.
+
 // Limits on the DHCPDECLINEs that are trusted within declineWindow, so that a rogue host that answers every
 // ARP request cannot empty a pool (V4-175): declinesPerClient per client, one per poolPerDecline addresses of
 // a pool but at least one, and declinesMax in total.

@@ -9,6 +9,9 @@ import (
 	"port67/storage/lease"
 )
 
+// A new binding does not mark the client's other leases (V4-131). Nothing would use the mark, and they expire
+// anyway.
+
 // addressesPerClient is the maximum number of addresses that one card of a client may hold on one link. A
 // client holds several if it switched to another address. None of the addresses is freed early, because a
 // device may still be using it.

@@ -11,9 +11,29 @@ import (
 	"port67/storage/reservation"
 )
 
+// The old cluster may have given out numbers and withdrawn rights after the backup, so a restore takes the
+// following precautions. Prepare takes them, so a take-over has none. They apply to the backups of all
+// releases, because a restored cluster has the feature level of its first node.
+//
+// All counters continue above one floor: the wall time in tenths of a millisecond. A fixed step would repeat
+// the numbers if one backup is restored twice, and random numbers would not keep the order on which followers
+// rely. If the clock is behind the numbers of the backup, the floor is added to them. The current revision of
+// the configuration keeps its number, because its content is the same. The audit trail gets a record of the
+// restore, which is the only record that may skip numbers.
+//
+// The credentials of administrators work only after a confirmation, because a credential that the old cluster
+// has revoked could create lasting access. Only the local socket confirms them, so no restored credential can
+// confirm itself. Other tokens work, because a sync may be what repairs the site. --until takes from the
+// later entries only what removes access, because the operator may want to undo the rest.
+//
+// A boot script gets no label of a reservation whose revision is below the floor, until its source sends a
+// table. A missing script delays a boot, but an outdated script can wipe a disk. Classes and options keep
+// these labels, because DHCP must not wait for a person, and because a missing class can start an
+// installation, too.
+
 // caution holds the precautions against what the old cluster has done after the backup, apart from granting
 // leases (level 11). Only a restore sets them, and DHCP does not depend on them. The slices are never changed
-// in place. design/backups.md#numbers-credentials-and-labels has the reasons.
+// in place.
 type caution struct {
 	// floor is above every number that the old cluster has given out, and below every number that this cluster
 	// gives out. It is 0 unless the cluster was restored.

@@ -2,6 +2,17 @@ package storage
 
 import "maps"
 
+// The log stores the cause of each drain, so that a crash leaves nothing half done. The cause decides when
+// the drain ends:
+//
+//   - A clean stop: the node runs again and has a quorum. A stop does not change a drain with another cause.
+//   - "node drain", also while the node is stopped: an operator runs "node undrain".
+//   - "cluster remove": the leader has removed the node from Raft's configuration, and has marked its record
+//     as removed.
+//
+// A missing entry in Raft's configuration would not prove a removal, because a node that joins or is replaced
+// also lacks that entry for a moment.
+
 func (s *State) drainNode(c DrainNode) Result {
 	i, known := s.findNode(c.ID)
 	if !known || s.nodes[i].Removed {
@@ -30,7 +41,6 @@ func (s *State) setDrainCause(id NodeID, cause DrainCause) {
 func (v View) DrainCause(id NodeID) DrainCause { return v.s.drainCauses[id] }
 
 // DrainCause determines what ends a drain. The numbers are stored.
-// See design/cluster.md#drains-and-removals.
 type DrainCause uint8
 
 const (

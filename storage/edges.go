@@ -9,7 +9,12 @@ import (
 )
 
 // An edge is an IPv4 address that ends in .0 or .255. Some devices reject such an address, so a free edge is
-// chosen last (design/pools.md#addresses-that-end-in-0-or-255).
+// chosen last.
+//
+// An edge is a valid address in a large subnet, so a client that has, had or requests an edge still gets it.
+//
+// These addresses are the buckets 0 and 255, so the search skips them like the buckets of another node, at no
+// extra cost. Excluding them would shrink pools that need every address.
 
 // firstChoice returns the buckets in which the search for a free address begins: those in owned, or all if
 // owned is nil. In IPv4 the edges are omitted.

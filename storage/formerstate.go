@@ -11,6 +11,10 @@ import (
 )
 
 // This file converts the state of a lower feature level when finalize or a restore raises the level.
+//
+// Raising the feature level to 5 stores the terms of all running bookings in one entry, by the settings of
+// that moment. Otherwise a lease without terms would have two meanings for as long as its booking lasts,
+// which for BOOTP is infinite.
 
 // reaches reports whether the cluster gains feature f if it rises to level.
 func (s *State) reaches(f, level uint32) bool { return s.before(f) && f <= level }

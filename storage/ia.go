@@ -13,6 +13,12 @@ import (
 // In DHCPv6, each identity association (IA) of a machine is a client. An IA_NA gets addresses, and an IA_PD
 // gets prefixes for the networks behind a router. Both are handled like other clients; this file contains the
 // differences.
+//
+// A router asks for a length with a prefix such as ::/56, alone or next to its current prefix (RFC 8168). A
+// router that names a prefix gets that prefix if it is available (RFC 8168 §3.2). This also holds in a RENEW
+// or REBIND, because many routers repeat their default hint in every message. If the router names no
+// available prefix, the hint takes precedence over its earlier prefixes if a pool with room fits it better.
+// Without this rule, a router that has once run with its default could never get more networks.
 
 const needsLevel = "IPv6 needs feature level 3: upgrade all nodes to this release, then run dhcpctl " +
 	"cluster upgrade finalize"

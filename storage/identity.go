@@ -10,6 +10,15 @@ import (
 	"port67/storage/reservation/pinned"
 )
 
+// one-lease-per-client must be on in both subnets, because otherwise one link could release the leases of
+// another.
+//
+// The answering node drops a hardware address of all zeros or all ones, so no rule of Apply needs to know
+// about such addresses.
+//
+// Each card of a client may have up to three addresses on one link, and can still get its reserved address at
+// that limit.
+
 // linkClient is a client on a link, with its identifiers and its reservation there. All of it is derived from
 // the current configuration, not from the configuration of the proposing node.
 type linkClient struct {

@@ -8,6 +8,9 @@ import (
 	"port67/storage/config"
 )
 
+// The command finalize --level N succeeds if N is already in force, so scripts can repeat it.
+// Without --level, having nothing to finalize is an error, because the operator expected a change.
+
 // Level is the highest feature level that this software can read. An entry is written only when every member
 // can read it (safety: a version fence), and Apply changes its behaviour only when every member supports the
 // change. Package internal/feature lists the features of each level.

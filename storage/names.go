@@ -9,6 +9,14 @@ import (
 	"port67/storage/reservation"
 )
 
+// When a client gets an address other than by a renewal, Apply marks its other leases with the same card as
+// unnamed. Comparing the start times of the leases instead would fail for two leases from the same second,
+// for a client that returns to an earlier address, and after the newer lease is released. A host can also use
+// one card in several VLANs. So the mark is not set on another link with a different name or domain, and the
+// next message with a name for the marked lease removes the mark. A boot removes it even without a name,
+// because a CONFIRM usually has none. The lease therefore records (Moved) that a move caused the mark, and
+// not the client's wish.
+
 // NamesDevices reports whether a reserved name also covers addresses of its device that are not reserved.
 func (v View) NamesDevices() bool { return v.s.namesDevices() }
 
@@ -68,7 +76,7 @@ func (c *linkClient) renews(k *candidate) bool {
 
 // unnameFormer removes the DNS name from the addresses that the client of l had before it got l. A renewal
 // removes no name, so a host that uses one card in several VLANs regains the other addresses when it renews
-// them (design/dns.md#clients-that-move).
+// them.
 func (s *State) unnameFormer(l *lease.Lease) {
 	if l.Bits != 0 || l.Hostname == "" || l.Unnamed || !s.namesDevices() {
 		return

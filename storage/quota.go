@@ -11,6 +11,18 @@ import (
 	"port67/storage/lease"
 )
 
+// A circuit is the combination of link, circuit ID and remote ID. Snooping switches need both IDs to identify
+// a port, and agents without a remote ID often repeat circuit IDs on every link. A remote ID counts across
+// links, because it is globally unique (RFC 3046 §3.2).
+//
+// The lease stores the client's limited classes, because a renewal passes no relay agent.
+//
+// Subnets have no limit, because their pools already limit them.
+//
+// Counts come from a ranked tree, ordered by counted item and end of booking. A count takes O(log² n), expiry
+// needs no work, and without limits the tree does not exist. After a new limit, Apply adds existing leases
+// gradually, so that no entry stalls.
+
 // The maximum number of existing leases that each command counts after a limit was set. It is low for
 // ordinary commands, so that no client waits, and higher for a Tick, for which no client waits.
 const (

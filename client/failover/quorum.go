@@ -1,5 +1,24 @@
 // Package failover sends the calls of an admin connection to a node that has a quorum, for package client and
-// for dhcpctl (design/admin.md#several-addresses). This package is a shell.
+// for dhcpctl.
+//
+// dhcpctl, package client and Terraform connect to the first address that answers. Before a call, at most
+// once per second, they ask that node with ListNodes whether it reaches a majority and a leader. If it does
+// not, they use the first node that does; a node in an election gets two seconds. If no node has a quorum,
+// they stay, and dead nodes delay a call by about a second. gRPC's health service would not do, because nodes
+// report health without a quorum, and gRPC fails all calls if no node is healthy.
+//
+// Only reads are repeated at another node, and running calls are not cancelled. So a change fails if it is
+// sent in the 3 s before its node notices a cut.
+//
+// A host name with several addresses counts as one node, so list each node.
+//
+// A watch ends with UNAVAILABLE, as if its node had died. It does not move unnoticed, because alarms belong
+// to the node, and WatchLeases has no position.
+//
+// --stale, --node, "cluster take-over", "capture", "explain", "top", "node foreign-servers", and "node show"
+// without a name use the first node that answers.
+//
+// This package is a shell.
 package failover
 
 import (

@@ -6,6 +6,15 @@
 // node asks all members for their marks of it (Fence.Confirm). If any mark is ahead of the node's own
 // position, data is lost.
 //
+// The marks are written to disk once per second, because writing every acknowledgement would add a second
+// sync to every ACK. Votes are rare, so they are written before they count. Reserving ranges of indexes in
+// advance would be cheap too, but having less than an upper bound proves nothing.
+//
+// hashicorp/raft has no hook to withhold a vote, so the fence blocks all Raft connections. It opens after
+// half a second with answers from a majority, because two nodes must be able to start when the third is
+// permanently dead. That wait is about as long as an election, and the node keeps asking the remaining
+// members.
+//
 // This package is a shell.
 package fence
 

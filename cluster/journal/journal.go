@@ -2,6 +2,14 @@
 // applies, and searches it. Nothing waits for it: if the disk is full or slow, the journal has a gap, which
 // is counted and shown.
 //
+// The journal consists of append-only segments with checksums. It has no index, so a query reads the segments
+// backwards, which takes about half a second for 256 MiB in the page cache.
+//
+// Writing costs Apply one copy in memory and no sync. After a crash, replaying the log restores the missing
+// frames. The journal is synced before a snapshot allows the log to be truncated. If a write hangs for 5 s,
+// the snapshot continues without the sync, and readers get an error. Otherwise the log would fill the disk,
+// and waiting readers would use up the calls that other nodes may make.
+//
 // This package is a shell.
 package journal
 

@@ -4,6 +4,18 @@
 // the events are written later. Nothing waits for the lease log. After a restart it continues after the last
 // line.
 //
+// The journal is binary, bounded, and readable only through a node, so legal retention needs plain files. A
+// reader of the journal writes and syncs them once per second. If Apply wrote them, a slow disk would delay
+// clients or lose lines. With the journal as a buffer, a failed disk loses nothing until the journal wraps,
+// and that gap is recorded.
+//
+// The last line contains the position to continue from, so no second file can disagree with it. Cluster,
+// index and ordinal identify an event on all nodes, so files of several nodes can be merged to fill gaps.
+//
+// The only format is self-contained JSON lines with the field names of the admin API. Templates, compression
+// and forwarding are left to other programs. Lines contain the whole option 82, but not the relay agent's
+// address, which leases do not store. A file never contains lines from a later day (UTC) than its name says.
+//
 // This package is a shell.
 package leaselog
 

@@ -2,6 +2,13 @@
 // carries out the verdicts of package leadership, and names the causes of partial failures
 // (design/health.md).
 //
+// The causes are only for operators, and no decision depends on them. Some calls between the nodes are
+// padded, because small calls pass an MTU black hole.
+//
+// After a power cut, the DNS servers may be waiting for DHCP. So a node stores the last good address of each
+// member in the file "addresses" of its data folder, dials that address at once, and resolves the name in the
+// background.
+//
 // This package is a shell.
 package mesh
 

@@ -1,6 +1,29 @@
 // Package salvage reads the state from the data folder of a stopped node, so that a new cluster can continue
-// with it. It applies the whole log, including the newest entries, which may not have been committed. The
-// reasons are in design/backups.md#surviving-disks.
+// with it. It applies the whole log, including the newest entries, which may not have been committed.
+//
+// A node without a quorum cannot determine which of the last entries in its log were committed, and after a
+// restart it applies none of the entries after its snapshot. A backup from such a node would lack
+// acknowledged changes. The state of the folder is restored like a backup that was taken at the time of the
+// last entry.
+//
+// An entry is certainly committed if a later checkpoint names it. It is also certainly committed if the same
+// leader proposed the next entry within a second, because a leader waits up to 3 s for each commit. In both
+// cases, all earlier entries are committed, too.
+//
+// A later leader may have replaced the remaining entries, and assigned their addresses to other clients. So a
+// client with an earlier booking that still runs keeps only that booking. All other leases of these entries
+// are uncertain: each address goes to the client that renews it first, and ending the recovery does not free
+// the address.
+//
+// An operator's change in the remaining entries takes effect, even if its outcome was reported to the
+// operator as unknown. The old cluster may have continued without the change. So the recovery also covers the
+// earlier configuration, and a reservation from these entries counts as made during the recovery.
+//
+// A wall time in the remaining entries never makes the data look younger, because it may come from a leader
+// whose machine was suspended.
+//
+// If the log and the snapshot have different terms at the snapshot's index, the snapshot has replaced the log
+// (G5), so the log is not applied.
 //
 // This package is a shell.
 package salvage

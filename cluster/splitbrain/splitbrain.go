@@ -6,6 +6,19 @@
 //	call.go        the calls
 //	service.go     the periods in which this node has had a quorum
 //
+// The new cluster first asks all old nodes, and then stops them permanently. It stops none of them in two
+// cases:
+//
+//   - An old node had a quorum when the recovery began.
+//   - An old node has served since then for more than nine tenths of the time that the new cluster has
+//     served, counted from its first lease.
+//
+// If a stopped node had served for more than 10 s next to the new cluster, the alarm stays.
+//
+// Only a caller with a warrant can stop a node. The restore signs the warrant with the old authority's key,
+// and nodes send it only to a certificate of that authority. A cluster that has replaced its authority since
+// the backup no longer trusts that key, so it raises the alarm and keeps serving.
+//
 // This package is a shell.
 package splitbrain
 

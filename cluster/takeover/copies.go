@@ -12,7 +12,7 @@ import (
 // copyHeardFor is the time for which a copy counts as running after its last call.
 const copyHeardFor = 10 * time.Second
 
-// dismissal is the last claim that a copy of a member has shown (design/rooms.md#copies-of-a-machine).
+// dismissal is the last claim that a copy of a member has shown (see the package comment).
 type dismissal struct {
 	claim uint64
 	name  string

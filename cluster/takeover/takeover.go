@@ -9,6 +9,29 @@
 //	copies.go     a take-over on a copy of a machine
 //	transport.go  the answers for the absent voter
 //
+// # Copies of a machine
+//
+// An image of a machine has the certificate of its node, so its claim looks like that of the member. If a
+// claim would stop a node, two facts can show that it comes from a copy:
+//
+//   - The claiming side has been unused since its take-over, and this node has had a quorum since then, or
+//     still renews leases from its last quorum. If both sides have a claim, the claiming side has not served
+//     since either claim.
+//   - This node has no claim, and has a quorum that it leads or that the claiming member leads. The real
+//     member would exchange no Raft calls with it.
+//
+// The node then ignores the copy, raises the alarm new_cluster, and tells the copy to stop.
+//
+// These facts can mislead a node that has entries which the claiming side lacks:
+//
+//   - A node whose machine was frozen believes in its quorum for a few seconds after it resumes. The
+//     survivors may then stop instead of this node. With four voters, it may instead follow them and drop
+//     those entries.
+//   - During an election, a node has no quorum. If a copy that has served clients first calls at that moment,
+//     the node stops.
+//   - If a node's clock was set after its last quorum, and the claiming side is unused, either side may be
+//     the one that stops.
+//
 // This package is a shell.
 package takeover
 

@@ -27,7 +27,7 @@ const (
 // pacer decides which followers receive entries at once. Each call costs both nodes processor time, and the
 // follower a sync, but an entry is committed as soon as a majority has it. So only the fastest followers that
 // form a majority with the leader are needed. The others receive several entries at a time, a few
-// milliseconds later, unless a needed follower takes too long (design/replication.md#pacing-followers).
+// milliseconds later, unless a needed follower takes too long (see the package comment).
 type pacer struct {
 	voters func() map[storage.NodeID]bool // the leader included
 

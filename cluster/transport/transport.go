@@ -2,6 +2,35 @@
 // transport in the guards of safety.md §5 against faults of the library: G1, G2, G3, G5, G9, G11, G17, G21,
 // G23, G24 and G26.
 //
+// # Pacing followers
+//
+// At moderate load almost every client has its own entry, and each entry costs a follower a sync and
+// processor time. In a cluster of three, no client waits for the second follower. So the leader sends entries
+// at once only to the fastest followers that complete a majority, and selects them again every second. The
+// other followers get the accumulated entries every 6 ms.
+//
+// If a selected follower takes more than 2 ms, all followers get entries at once until it replies. The rule
+// for a commit is unchanged. So is the peak rate, because entries are large at that load anyway.
+//
+// These alternatives are worse:
+//   - Sending the other followers only committed entries: they would lag further, so clients would wait
+//     longer when a selected follower fails.
+//   - A fixed order of followers: the slowest machine could determine every client's delay.
+//
+// # Idle clusters
+//
+// The library keeps repeating its last call (G11), so the transport holds such a repeated call for up to 2 s.
+// If a new entry arrives meanwhile, the transport answers the repeated call itself with the follower's
+// earlier answer, so that the entry does not wait for a round trip. The transport does so only if the
+// follower has answered within 140 ms, and this answer never counts as a confirmation of leadership.
+//
+// Periodic tasks run at multiples of their intervals on the wall clock, so that they share their wake-ups. So
+// the health reports of all nodes arrive together every 250 ms, and one round of heartbeats confirms the
+// leadership for all of them.
+//
+// Heartbeats are most of the remaining cost. Their interval is part of the timeout, so fewer of them would
+// mean a longer failover.
+//
 // This package is a shell.
 package transport
 

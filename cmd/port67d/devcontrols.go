@@ -43,8 +43,8 @@ type devLineState struct {
 	Cut     bool      `json:"cut"`
 }
 
-// controls returns the handler for the controls of the simulation (design/testing.md#the-simulated-site).
-// Nodes that it starts run until ctx ends.
+// controls returns the handler for the controls of the simulation (see package cmd/port67d/demo). Nodes that
+// it starts run until ctx ends.
 func (c *devCluster) controls(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, _ *http.Request) {

@@ -8,6 +8,10 @@ import (
 	"sync"
 )
 
+// Go cannot recover from a failed allocation. So a request estimates its need from sizes and counts, and
+// reserves it first, from one budget. A request that does not fit is refused instead of queued, because a
+// waiting request also holds memory.
+
 const (
 	// small is the number of bytes that a request may use without a check, so that a node that is short of
 	// memory can still be managed.
@@ -17,7 +21,7 @@ const (
 )
 
 // Budget is the memory that all running requests share: the memory of the process, without the data in use
-// and a margin (design/admin.md#memory-for-requests). The zero Budget is ready, and safe for concurrent use.
+// and a margin. The zero Budget is ready, and safe for concurrent use.
 type Budget struct {
 	// Memory replaces the limits of the process, if it is set.
 	Memory func() int64

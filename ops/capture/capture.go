@@ -4,6 +4,9 @@
 // A node sees UDP datagrams, not frames. So the IP and UDP headers in the file are rebuilt from the addresses
 // and ports, with checksums. Other information about a message is stored in packet comments.
 //
+// Captures are read without a library: "pcapgo" imports the decoders of all protocols, which would add about
+// 6 MB to dhcpctl, and it does not reassemble IPv6 fragments.
+//
 // This package is a codec.
 package capture
 

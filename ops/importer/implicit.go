@@ -7,9 +7,9 @@ import (
 	"port67/storage/config"
 )
 
-// This file holds the defaults of other DHCP servers that differ from ours and that their files do
-// not show. An import carries each default over, or names it in the report with our setting
-// (design/configuration.md#defaults-of-other-servers). defaults.go has the tables.
+// This file holds the defaults of other DHCP servers that differ from ours and that their files do not show.
+// An import carries each default over, or names it in the report with our setting (see the package comment).
+// defaults.go has the tables.
 //
 // Defaults that the translation of a file depends on, such as lease times, are in the importers.
 

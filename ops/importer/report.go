@@ -3,6 +3,23 @@
 // silently: if it does not understand an element, or our configuration cannot express it, the report lists
 // the element with its line number.
 //
+// An importer that guesses gives addresses to the wrong clients, and one that stops at the first unknown
+// keyword is useless. A result beyond a size limit is refused as a whole, because the subnets that happen to
+// come last are no less important than the others. The report never says that the old server would reject a
+// value, because that depends on its version.
+//
+// Kea, dhcpd and dnsmasq read bytes, so their files need not be UTF-8. Strings keep their bytes, and no
+// encoding is guessed for them.
+//
+// A site relies on defaults that its file does not show, such as dhcpd's ping. An import sets a default that
+// one of our settings reproduces. If the setting can give one address to two devices, the import only names
+// it, because the file does not show whether the setting's assumption holds. It also only names a setting
+// that is merely similar to the default.
+//
+// Each lease is imported by a TakeLease command with its remaining time, so wall time stays out of the log.
+// The importing host's clock determines that time. A clock that is behind Kea's is detected, but a clock that
+// is ahead shortens the leases.
+//
 // This package is a codec.
 package importer
 

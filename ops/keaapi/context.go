@@ -17,7 +17,7 @@ import (
 )
 
 // unexpressed holds the parts of a reservation for which Kea's hosts have no field. They travel in the
-// user-context (design/admin.md#hosts-in-keas-api).
+// user-context (see the package comment).
 type unexpressed struct {
 	config.Reservation
 	Name   string              `json:"name,omitempty"`

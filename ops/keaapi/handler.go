@@ -17,6 +17,33 @@
 //
 // All answers have the format of Kea 2.2, whose real answers are in testdata.
 //
+// # Hosts
+//
+// Programs edit a host by deleting it and adding it again, so reservation-add must accept every returned host
+// and store it as it was.
+//
+// An option is returned as comma-separated fields only if Kea 2.2 has the same definition, and if the fields
+// give the same octets again. All other values are hex. The syntax of the configuration would be more
+// readable, but no program for Kea can parse it.
+//
+// Stork drops or mislabels the hex data of options that it knows, such as 43 and 125, but keeps unknown keys
+// of an option. So the option's user-context repeats the data.
+//
+// The parts of a reservation that Kea lacks, such as further identifiers and lease times, travel in the
+// host's user-context, under the key port67. Stork does not return that key. Remembering deleted hosts on the
+// node would help Stork, but would give old settings to a host that is meant to be new.
+//
+// Programs look up each of their machines, so a command that names one host or lease passes the address,
+// identifier or name to the admin API. The admin API compares the reservations in the file one by one,
+// because the file's indexes omit disabled reservations.
+//
+// # Spare arguments
+//
+// Kea ignores arguments that a command does not read, and scripts send whole hosts and leases. Refusing such
+// arguments breaks these scripts. Ignoring them can delete the lease of another client, or list more than the
+// caller meant. So an argument that names an identifying field is a condition on the results. Times and
+// settings are ignored, because they can change between two commands.
+//
 // This package is a shell.
 package keaapi
 

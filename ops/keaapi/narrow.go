@@ -48,7 +48,7 @@ func (q *query) wantsPrefix() bool {
 }
 
 // filter holds the conditions that the arguments of a command put on its leases, hosts or subnets: for each
-// field, the acceptable values in canonical form (design/admin.md#spare-arguments-in-keas-api).
+// field, the acceptable values in canonical form (see the package comment).
 type filter map[string][]string
 
 // The fields that identify a lease, a host and a subnet. Times and settings do not.

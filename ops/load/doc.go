@@ -25,5 +25,29 @@
 // replies use the clients' own addresses. The machine must therefore treat these addresses as local, for
 // example after "ip route add local 10.70.0.0/16 dev lo".
 //
+// # The codec
+//
+// The library that encodes the messages is slow, and the clients usually share a machine with the servers. So
+// it encodes each message layout once, and later messages are patched copies. The clients add what it lacks:
+// options in "file" and "sname", and replies without an End option.
+//
+// # The judge
+//
+// Unique addresses do not prove that clients are served, so the judge also tracks offers. An address with two
+// clients is always a failure. So is a NAK during a running lease, unless the client boots with an address
+// that the changes of the run exclude or reserve at times. Such a client must have got another address by the
+// end of the run. Two more answers are failures while nothing is broken, from ten seconds after a repair:
+//
+//   - A NAK within two seconds of the offer. It is excused and counted if another node offered the address to
+//     another client within two minutes, or if the same node did so afterwards through the log, which does
+//     not know the nodes' own offers.
+//   - An offer of an address that the client has declined. During a fault this is allowed, because a DECLINE
+//     is sent once and is lost without a quorum.
+//
+// A stricter judge would be wrong. Partitioned nodes may offer the same address, and a returning node may
+// offer an address that was just granted. The judge ignores addresses that a configuration change may take
+// away, because chaos runs change the configuration constantly. It identifies clients by identifier, as the
+// server does.
+//
 // This package is a shell.
 package load

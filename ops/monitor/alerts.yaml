@@ -9,6 +9,20 @@
 #
 # The first group repeats the verdict of the nodes: its alerts have the labels kind and severity of dhcpctl alarm list,
 # and a muted alarm fires none. The second group has what only a view from outside, or over time, can tell.
+#
+# Sites route and silence alerts by their labels, so an alert never loses a label. port67_problems decides
+# whether an alert fires, and port67_problem_details supplies the node and the object. More labels on
+# port67_problems would split the series that sites already read. Metrics such as port67_disk_free_bytes
+# cannot supply the labels, because they do not show which of two disks is muted.
+#
+# The rules tell clusters apart by the target label "cluster". An ID from the nodes would be missing when all
+# of them are down. Grouping by all labels except "instance" would split a cluster whose targets name their
+# room or pod, so one stopped node would count as a stopped cluster. Only Port67QuorumLost and Port67AllDown
+# also use such groups, if a group has enough targets for all voters, and at least three.
+#
+# Alertmanager notifies at once only about a new set of labels, so the label "subject" gives each alarm its
+# own alert. A subject can contain an address from the network, so only the 32 oldest alarms of a kind and
+# severity export their subject.
 groups:
   - name: port67-problems
     rules:

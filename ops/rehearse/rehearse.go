@@ -14,6 +14,44 @@
 //	edits.go     the changes of the imported configuration that the capture does not show
 //	place.go     finds the cause of a difference in the old server's files
 //
+// # The private state follows the old server
+//
+// If the old server answered a message with a lease, the client is given that lease before the message is
+// played, as an import would do. So every exchange asks the same question: if the leases were imported now,
+// what would this client get? An independent replay would choose other free addresses than the old server,
+// and would have to rewrite every later message.
+//
+// An address that is neither leased nor reserved counts as lost, even if the client gets it on request,
+// because any other client can take it first.
+//
+// # Messages that the capture lacks
+//
+// Other servers pass one address between the identities of a device, such as firmware and system, or two
+// cards with one DUID. So at the end, firmware and all identities that have shared an address start one after
+// the other, twice, and keep their leases. Firmware that finds a full pool is reported even if the old server
+// would not serve it either, because the capture does not show that.
+//
+// A capture of a running site has no firmware and no host that is switched off. So --config is also compared
+// with the import, for each class in each subnet, pool and reservation. A value that only the edit sets is
+// not reported, because that is how an omission is corrected.
+//
+// # What counts as a difference
+//
+// An element that the import has omitted counts against the move, unless the importer has marked it in the
+// field Concern as a subject that changes no answer, such as logs and DNS updates. A list of the subjects
+// that matter would miss each new kind of omission.
+//
+// A holder that is no longer entitled to its address still gets an ACK for the rest of its booking, so such
+// an ACK counts as a lost address. A client that cannot keep its address asks for another address only after
+// the capture, when all other clients hold theirs. The same happens after a real migration, so the number of
+// clients that a small pool leaves without an address is right. Which of those clients get the last free
+// addresses depends on the order in which they ask.
+//
+// A missing answer of the old server counts only if the whole capture shows no sign that the client is
+// served. Clients that are not in the capture do not change the exit code, because every site has devices
+// that are switched off. Memory grows with the number of clients, because messages wait only five seconds for
+// their answers.
+//
 // This package is a spine.
 package rehearse
 

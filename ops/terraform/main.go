@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	// The provider is not in any registry, so it has a local address (operations/terraform.md).
+	// The provider is not in any registry, so it has a local address (operations/programs.md).
 	err := providerserver.Serve(context.Background(), newProvider, providerserver.ServeOpts{
 		Address: "terraform.local/port67/port67",
 	})

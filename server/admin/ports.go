@@ -4,6 +4,23 @@
 // audit record (audit.go), and connects the services. Each subject is a package below this one, and gets
 // only the parts of Cluster that it uses.
 //
+// # The group of the local socket
+//
+// The systemd unit lacks CAP_CHOWN, because that capability would give the node control over the files and
+// sockets of other users. So the socket names admin.group in an access control list, which its owner may set.
+// Making the node's user a member of the group is worse, because the node would get all rights of that group.
+//
+// # Names of subnets
+//
+// One interceptor replaces the names of subnets in every request with their prefixes, after authentication
+// and before the service. A service therefore checks the restriction of an account on the prefix, and an
+// account stores prefixes, so renaming a subnet changes no permission. A prefix, the name of a shared network
+// in "link", and "global" for a reservation take precedence over a subnet with such a name.
+//
+// # Memory for requests
+//
+// The node reads at most 16 KiB of a request from an unauthenticated caller.
+//
 // This package is a shell.
 package admin
 

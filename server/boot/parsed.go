@@ -13,6 +13,9 @@ import (
 	"port67/storage/reservation"
 )
 
+// Parsing YAML costs several times as much as filling in a script. So a node checks only values with a sign
+// of YAML, and remembers each result until the values or the script change.
+
 // standIn is a value that is valid in every format, with and without quotes.
 const standIn = "true"
 

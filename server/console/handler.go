@@ -1,6 +1,25 @@
 // Package console serves HTTP on a node's admin port: the admin API as REST under /v1, its description in
 // openapi.json, the web console, which is a client of that API, and the manual.
 //
+// # Inputs of REST calls
+//
+// The gateway drops URL parameters that a route does not have, the body of a GET or DELETE, and all
+// parameters if the whole request is the body. A call would then do something else than it was told, and
+// report success. So the node first moves each field to the place where the OpenAPI file has it, and refuses
+// every other input. Refusing a field in the wrong place would be as safe. But the fields that guard a call
+// work both in the URL and in the body, and one rule for all fields is easier to learn than two.
+//
+// The API cannot tell an empty text from a missing field, and a missing field often means all or this node.
+// So a change refuses the empty text. A call that changes nothing accepts it, because forms and dashboards
+// send empty filters.
+//
+// # The OpenAPI file
+//
+// The OpenAPI file has one path for each call. The gateway has further routes for values with a slash, such
+// as prefixes, but OpenAPI forbids paths that differ only in the names of their parameters. Generated clients
+// write the slash as %2F, which the gateway decodes before it chooses a route. "make openapi" validates the
+// file with go-swagger, and calls a node from a client that go-swagger generates.
+//
 // This package is a shell.
 package console
 

@@ -29,7 +29,7 @@ var (
 
 // withEveryInput moves each field of a request to the place where the call expects it, and refuses a request
 // with an input that would have no effect. The gateway would drop such an input, and make the call without it
-// (design/admin.md#inputs-of-rest-calls).
+// (see the package comment).
 func withEveryInput(refuse refuseFunc) runtime.Middleware {
 	calls := sync.OnceValue(describedCalls)
 	return func(next runtime.HandlerFunc) runtime.HandlerFunc {

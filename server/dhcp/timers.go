@@ -7,6 +7,11 @@ import (
 
 // This file computes when a client renews its lease (T1) and when it starts rebinding with any server
 // (T2).
+//
+// A shortened lease can have any length, so T1 could come just before T2. So every node keeps the timers of
+// every lease apart, in both families: by 10 s, or by a third of T2 if that is less. A T1 that is too close
+// becomes half of T2. If a DHCPv4 reply omits one timer, for example because of never-send, the other timer
+// keeps that distance from the client's default.
 
 // million is the denominator of a client's share of the spread.
 const million = 1_000_000

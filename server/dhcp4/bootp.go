@@ -11,6 +11,11 @@ import (
 	"port67/storage/lease"
 )
 
+// A hardware address of zeros is not served, because many devices would be one client.
+//
+// A host that starts with DHCP keeps its address in BOOTP if it sent no identifier, or the usual one (type
+// and hardware address). With any other identifier it gets a second address.
+
 // bootpSizeMin is the size of a BOOTP message (RFC 951 §3). bootpOverhead is the size of the IP and UDP
 // headers.
 const (

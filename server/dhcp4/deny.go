@@ -5,6 +5,9 @@ import (
 	"port67/storage"
 )
 
+// A NAK does not repeat option 118 (V4-053, V4-058), because the MUST NOT of RFC 2131 outweighs "every reply"
+// in RFC 3011.
+
 // denies returns 0 if the client gets a NAK for the refusal in r (RFC 2131 §4.3.2), otherwise the reason for
 // not answering. A NAK is as serious as a grant, because it takes a client off the network. It is therefore
 // sent only for a committed Result, only if it is correct for the client, and only if it can reach the

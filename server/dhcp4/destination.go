@@ -7,6 +7,10 @@ import (
 	"port67/server/dhcp"
 )
 
+// RFC 2131 §4.1 requires only a broadcast NAK, but NetworkManager, systemd-networkd and dhcpcd listen only on
+// their own address while they renew. So the holder of the address also gets a copy at ciaddr (V4-026). Kea
+// sends the NAK of any client to ciaddr, although the address may belong to another machine.
+
 // The well-known ports (RFC 2131 §4.1).
 const (
 	ServerPort = 67

@@ -10,6 +10,19 @@ import (
 	"port67/storage/lease"
 )
 
+// With rapid commit (RFC 4039), a node that takes over from another can propose a second address for the same
+// DISCOVER. So the address in the Bind is only a preference, as it is for BOOTP.
+//
+// If Apply refuses, the client gets no answer: a DISCOVER never gets a NAK, and an OFFER of the refused
+// address would end in one. Above the limit for unknown clients the node sends an ordinary OFFER, so a flood
+// with option 80 fills the log and the pool no faster than a flood of REQUESTs.
+//
+// Rapid commit is off by default, because each server on the link would bind an address, and because each
+// DISCOVER costs a log entry.
+//
+// An OFFER without an address waits for the node's turn like any other, because nodes can differ in the
+// addresses that they have left.
+
 // plentyFree is the number of free addresses in a pool from which a node may offer any of them without the
 // log. Nodes report their offers to each other within 25 ms, and the start of the search depends on the
 // client. So two nodes rarely choose the same address, which would cost one client a NAK. If addresses are

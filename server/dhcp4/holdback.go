@@ -7,6 +7,14 @@ import (
 	"port67/storage/lease"
 )
 
+// Most DHCPv4 clients count secs from their first renewal, so the node recognizes a repeated rebind only from
+// its own memory of messages.
+//
+// Some clients need two minutes after T2 to rebind twice. So a node without a quorum moves T2 of a shortened
+// lease forward, with or without a sign, but not into the first half of the lease. If the client's usual
+// lease leaves less time, as a lease below 16 minutes does by default, the node answers the first rebind. It
+// also answers the renewals of a lease under without-quorum that is shorter than five minutes.
+
 const (
 	// twoRebinds is the time from T2 in which a client rebinds twice, if it counts whole minutes or waits for a
 	// minute between two requests (RFC 2131 §4.4.5).

@@ -9,6 +9,19 @@ import (
 	"port67/storage/config"
 )
 
+// The node names the link in its command, so the log needs no knowledge of interfaces. For the same reason,
+// subnets that share an interface or a relay agent do not merge into one link. Merging would also make
+// classes select pools instead of subnets.
+//
+// A giaddr inside a subnet selects that subnet, even if another subnet lists it in "relays". Many sites list
+// such an agent only for link selection, so Kea's opposite order would move their clients.
+//
+// Classes are evaluated per candidate link, because "known" depends on the link.
+//
+// On an interface, the subnet of the client's reservation or requested address comes first. All subnets there
+// share one wire, so the client's address is still valid. Behind a relay agent the subnets may be on
+// different wires, so a client that has moved gets a NAK.
+
 // clientLink is a client's link, as determined from its message. The zero value is a link without a subnet.
 type clientLink struct {
 	link   *config.Link

@@ -74,8 +74,8 @@ func (d *Decision) options(m *Message, g *grant, room *Scratch) []ReplyOption {
 }
 
 // bootFileLast moves the boot file option after all options except the relay agent information. There a NUL
-// can follow it without putting a Pad between options, which Zephyr and other clients mishandle
-// (design/dhcpv4.md#boot-file-option).
+// can follow it without putting a Pad between options, which Zephyr and other clients mishandle (see package
+// server/dhcp4/wire4).
 func bootFileLast(list []ReplyOption) {
 	for i := 0; i+1 < len(list) && list[i+1].Code != optRelayInfo; i++ {
 		if list[i].Code == optBootFile {

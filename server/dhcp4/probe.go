@@ -10,6 +10,17 @@ import (
 	"port67/storage/reservation/pinned"
 )
 
+// The results of probes are kept per node for one minute, so a node that takes over a client probes again.
+// With a thousand pools, each has only a few probed addresses. If the node's proposed address was taken and
+// Apply chooses another, that address is offered unprobed.
+//
+// After a recovery, the nodes use ARP even where the site has not asked for it, so they can meet a router
+// with proxy ARP. An ARP answer without an answer to the ping then quarantines nothing. If one card gives
+// such answers for more than three addresses, these addresses are offered, after the silent ones.
+//
+// After a restore, a node skips no probe because of its rate. If "timeout" is above 200ms, the next node may
+// assume that the probing node is down, and make a second offer.
+
 // Probe is an address that may be in use, and the methods for probing it.
 type Probe struct {
 	Addr      netip.Addr

@@ -9,6 +9,21 @@ import (
 	"port67/storage/lease"
 )
 
+// Option 82 selects links and classes, but any host can write it. Trust depends on giaddr alone, because the
+// source address can belong to another interface or a NAT, and is just as easy to forge. The node removes an
+// untrusted option 82 before any decision, so link, classes, lease and reply cannot disagree. It still
+// honours the source port (RFC 8357), which says nothing about the client.
+//
+// Both switches of a pair may relay each message, and override the server identifier with their own
+// addresses. The node answers the copy of a REQUEST that comes through the switch that the client names,
+// because the other copy has another option 82.
+//
+// Exceptions for single agents are listed by address and not per subnet, because they apply to all links of
+// an agent, and to replies about an unknown link.
+//
+// A renewal with another option 82 than the stored one goes through the log. So an agent that puts counters
+// or times into the option causes one entry per renewal.
+
 // The sub-options of option 82 that this package acts on.
 const (
 	raiLinkSelection = 5  // RFC 3527

@@ -14,6 +14,10 @@ import (
 	"port67/storage/lease"
 )
 
+// A system that sends the same messages as the IPv6 stack of UEFI counts as firmware until it renews. A node
+// that has not applied the lease of UEFI's boot code yet takes the stack for a system, and the next stage of
+// the boot then gets no reserved address.
+
 // htypeEthernet is the hardware type of Ethernet (RFC 826).
 const htypeEthernet = 1
 

@@ -8,6 +8,12 @@ import (
 	"port67/storage/config"
 )
 
+// A client that asks only for options needs no subnet, so it gets the global options, as from Kea. If none of
+// them is requested, the node sends nothing, because an empty reply could displace the reply of the link's
+// real server. A SOLICIT gets no answer either: clients ignore an ADVERTISE without addresses, and the
+// outcome unknown_link shows the missing subnet. A link address that is in no subnet never falls back to the
+// interface, because the client is on another link and could not use the address.
+
 // locate finds the client's link (RFC 9915 §13.1) from the relay agent nearest to the client, or from the
 // ingress interface. It returns an outcome if no link is found, otherwise 0.
 func (c *chooser) locate() outcome.Outcome {

@@ -12,6 +12,12 @@ import (
 	"port67/storage/lease"
 )
 
+// An IA has one address, even on a link with several prefixes. After a rollback, an IA can name two leases
+// that it may keep. Only the newer lease is extended, because the client usually prefers it already. The
+// older lease is sent with a preferred lifetime of 0 and the rest of its booking, or is omitted if only the
+// log may answer. The answering node decides this, because Apply does not know which leases the client still
+// has.
+
 // renew extends the leases of each IA (RFC 9915 §18.3.4, §18.3.5). If the bookings cover a lease time for all
 // of them, the answer is sent at once and the bookings are extended afterwards. Otherwise the cluster is
 // asked for every IA: first whether the client keeps the leases it names, then what it can have instead. That

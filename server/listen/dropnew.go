@@ -5,8 +5,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file makes the kernel drop the messages that would begin an exchange, before a socket queues them
-// (design/overload.md#a-reader-that-is-behind).
+// This file makes the kernel drop the messages that would begin an exchange, before a socket queues them (see
+// the package comment).
 
 // udpHeader is the offset of the message in what the filter of a UDP socket sees.
 const udpHeader = 8

@@ -24,8 +24,8 @@ import (
 	"port67/server/dhcp/outcome"
 )
 
-// The source is recorded, except for its hardware address, which a UDP socket does not report
-// (docs/design/sockets.md#receiving).
+// The source is recorded, except for its hardware address, which a UDP socket does not report (see the
+// package comment).
 func TestListener_V4_001_BroadcastAndIngress(t *testing.T) {
 	w := newWorld(t)
 	_, calls := w.listener(Options{})

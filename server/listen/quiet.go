@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file keeps sockets out of Go's network poller while no goroutine waits for them. The poller wakes
-// a thread for every datagram that a registered socket receives or sends, and such a wake-up costs more than
-// reading the datagram (design/sockets.md#wake-ups).
+// This file keeps sockets out of Go's network poller while no goroutine waits for them. The poller wakes a
+// thread for every datagram that a registered socket receives or sends, and such a wake-up costs more than
+// reading the datagram.
 
 // quietFile returns a file for the socket fd that the poller does not watch. The socket becomes non-blocking,
 // and can be used only through the method Control of its syscall.RawConn.

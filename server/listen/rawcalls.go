@@ -12,7 +12,7 @@ import (
 
 // This file has the system calls that each datagram causes. They never block, so they are made without
 // telling Go's scheduler. It would wake its monitor thread, which passes the processor to another thread if a
-// call takes more than 20 µs (design/sockets.md#wake-ups).
+// call takes more than 20 µs.
 
 // socketName is a socket address of either family, as the kernel reads and writes it.
 type socketName struct {

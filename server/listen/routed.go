@@ -16,7 +16,7 @@ import (
 	"port67/server/listen/routes"
 )
 
-// The limits for replies that follow the routing table (design/sockets.md#next-hops).
+// The limits for replies that follow the routing table (see the package comment).
 const (
 	// crowdedFrom is the number of unsent bytes from which a socket gets only replies that can leave at once.
 	// It is less than a third of the default send buffer.

@@ -146,10 +146,10 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to dhcp.Dest) erro
 }
 
 // sendUDP sends through the routing table. It computes the checksum itself, because the kernel leaves that to
-// the interface, and between virtual machines on one host no interface does it
-// (design/sockets.md#udp-checksums). The checksum covers the source address, so it is omitted if the kernel
-// chooses the source. Without CAP_NET_RAW, or with policy rules for protocols or ports, the reply is sent on
-// a request socket, also without a checksum.
+// the interface, and between virtual machines on one host no interface does it (see the package comment). The
+// checksum covers the source address, so it is omitted if the kernel chooses the source. Without CAP_NET_RAW,
+// or with policy rules for protocols or ports, the reply is sent on a request socket, also without a
+// checksum.
 func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to dhcp.Dest) error {
 	at := netip.AddrPortFrom(to.Addr, to.Port)
 	if !to.Addr.Is4() {

@@ -41,7 +41,7 @@ type binding struct {
 
 // sockets is the set of request sockets. If the node file names interfaces, each interface gets its own bound
 // socket, so that another DHCP server, for example that of a virtual network, can use the port on other
-// interfaces (design/sockets.md#sharing-port-67). Otherwise one socket serves all interfaces.
+// interfaces (see the package comment). Otherwise one socket serves all interfaces.
 type sockets struct {
 	mu        sync.Mutex
 	apart     bool     // one socket per interface
@@ -73,7 +73,7 @@ func (l *Listener) Unserved4() map[string]string {
 const stuckAfter = 5
 
 // Stuck returns an error if datagrams wait on a request socket from which nothing has been read for several
-// seconds (design/sockets.md#stuck-sockets).
+// seconds.
 func (l *Listener) Stuck() error {
 	l.sockets.mu.Lock()
 	defer l.sockets.mu.Unlock()

@@ -14,6 +14,18 @@
 //	client.go  connections; webhook.go, syslog.go: the two protocols
 //	chat.go    the bodies of webhooks for chats
 //
+// Alarms are not in the journal, so they overtake the other events, in their own messages. Otherwise the
+// thousands of lease events after an outage would delay the alarm about that outage.
+//
+// Without a quorum there is no leader, so one node, the deputy, sends the beginning and the end of the alarm
+// about the lost quorum. It sends nothing else, because it cannot note its progress.
+//
+// The response 429 only delays a message. Smaller messages would waste the receiver's quota, and a longer
+// pause would leave it unused.
+//
+// Chats get a format that the operator selects. Falling back to plain text after a refusal could silently
+// deprive an IPAM of its data.
+//
 // This package is a shell.
 package notify
 

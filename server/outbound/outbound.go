@@ -1,6 +1,9 @@
 // Package outbound connects to the servers that the configuration names: event receivers and reservation
 // sources. It refuses addresses at which no such server can be, and explains failures with their remedy.
 //
+// Link-local addresses and cloud metadata services are refused, even behind a DNS name. Private addresses are
+// allowed, because IPAM systems use them and only administrators can add receivers.
+//
 // This package is a shell.
 package outbound
 

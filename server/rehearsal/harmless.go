@@ -11,6 +11,11 @@ import (
 
 // This file lists the differences between two servers' answers that no client notices. Each Kind has a
 // proof with a real client in test/lab (design/admin.md#rehearsal).
+//
+// TestHarmless in the lab gives the answers of ISC dhcpd and of a node to a real client, and compares the
+// outcomes. A kind without such a trial fails the tests, because the RFCs do not predict clients: dhclient
+// uses a router that it did not request, and UEFI boots from a URL only if option 60 says HTTPClient.
+// With -all-firmware, the test adds UEFI and U-Boot.
 
 // Benign is a kind of harmless difference.
 type Benign uint8

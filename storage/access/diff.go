@@ -6,8 +6,14 @@ import (
 	"unicode/utf8"
 )
 
-// This file holds the old and new values of an audit record: their limits, their stored form, and the
-// chain of hashes that protects them (design/admin.md#old-and-new-values).
+// This file holds the old and new values of an audit record: their limits, their stored form, and the chain
+// of hashes that protects them.
+//
+// The old and new values of an audit record are cut at 8 KiB, so 10,000 records need at most 80 MiB, and
+// usually about 2 MiB. The values have a second chain of hashes, because the formula of a record's hash is
+// published, and dhcpctl 1.0.0 drops fields that it does not know. The chain covers a digest of the values,
+// so a viewer can verify an export without the values of accounts. The values of accounts have a salt,
+// because a role could otherwise be guessed from its digest.
 
 const (
 	// DiffLenMax is the maximum size of the listed objects of one record in their stored form, in bytes.

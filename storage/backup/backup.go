@@ -9,6 +9,18 @@
 //
 // The content is always encrypted, because the state contains the key of the cluster's authority.
 //
+// # Files of changes
+//
+// A node can continue a chain of changes only if it remembers the digest at the end of the chain. It
+// remembers the digests of 65,536 entries, since its last start from a snapshot. If the digest is no longer
+// known, the timer makes a full backup, but at most once per hour, because more would push older backups out
+// of the folder.
+//
+// The chain of changes continues across full backups, so the previous backup can replace a damaged one.
+//
+// Cluster time is mapped to the calendar at the end of each file. So a moment is exact to about a second, or
+// to a minute around a change of leader or advance-time. A file without changes has 2 KB.
+//
 // This package is a shell.
 package backup
 

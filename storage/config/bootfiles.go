@@ -13,6 +13,12 @@ import (
 	"port67/storage/reservation"
 )
 
+// For the alarm boot_files_missing, an empty file counts as missing, and so does a file that the node would
+// refuse. Files that the configuration names in another way, such as with a node's address, only cause a
+// warning of doctor, because the site may run another TFTP server on that host. A missing file with a name
+// such as {{hostname}}.efi also causes only that warning, because not every reserved machine may need its
+// file.
+
 const optionLoaderConfig, optionLoaderPrefix = 209, 210 // RFC 5071 §4, §5
 
 // BootFilesAt returns, sorted, the files other than scripts that clients are told to fetch from the node with

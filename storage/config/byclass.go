@@ -6,6 +6,16 @@ import (
 	"strings"
 )
 
+// A class applies on every link. But ISC dhcpd's "if" in a subnet, Kea's additional classes and dnsmasq's
+// tags apply to some clients in one place, and by-class expresses that. "identity" cannot depend on classes,
+// because it must be known before them. Options keep their shorter form with "classes" per value.
+//
+// These alternatives are worse:
+//   - A class whose test names the subnet: tests would have to know links, and would run for every client of
+//     the site.
+//   - Values per class for every key, as for options: each key would need a second form in the file, the log
+//     and the API.
+
 // ClassSettings are the settings of one level for certain classes, such as the boot file for one kind of
 // firmware in one subnet. They override the general settings of their level, and inner levels override them.
 // If several entries match a client and conflict, the first entry wins.

@@ -178,8 +178,8 @@ const (
 type Option struct {
 	Code uint8  `json:"code"`
 	Data []byte `json:"data"`
-	// Space is set if Data consists of sub-options of this space, or of enterprises. Sub-options are inherited
-	// one by one; Data without a Space is inherited as a whole (design/configuration.md#sub-options).
+	// Space is set if Data consists of sub-options of this space, or of enterprises. Sub-options are
+	// inherited one by one; Data without a Space is inherited as a whole (see option.go).
 	Space string `json:"space,omitempty"`
 }
 

@@ -12,6 +12,12 @@ import (
 )
 
 // This file holds what a configuration needs in a cluster at a lower feature level.
+//
+// The default of add-default-to-121 has changed, and an upgrade must not change the answers of a node. Below
+// feature level 3, an unset key has its former default, as on the older members. A text that is applied at
+// such a level is stored with the new default written out. When a cluster goes from such a level to level 4,
+// the former default is written into the stored form, but not into the text. So the next "config diff" shows
+// the change, and the next apply makes it. Level 3 stores nothing, because its logs must replay unchanged.
 
 // orderAsInFile gives the classes their order of precedence below feature.ByClass.
 func (c *Compiled) orderAsInFile() {
@@ -24,8 +30,8 @@ func (c *Compiled) orderAsInFile() {
 	c.order(inFile)
 }
 
-// PinFormerDefaults sets the keys whose default has changed to their former default, if c depends on them.
-// It applies below feature.Defaults (design/configuration.md#changed-defaults). c must not be shared yet.
+// PinFormerDefaults sets the keys whose default has changed to their former default, if c depends on them. It
+// applies below feature.Defaults. c must not be shared yet.
 func (c *Config) PinFormerDefaults() { c.pinDefaultRoute(false) }
 
 // PinDefaults is like PinFormerDefaults, but sets the defaults of this release.

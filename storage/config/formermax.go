@@ -9,7 +9,10 @@ import (
 )
 
 // This file holds the rule for an unset lease.max below feature.DefaultAsMax: the maximum is a day, and a
-// longer default is stored with an equal max (design/configuration.md#the-longest-lease).
+// longer default is stored with an equal max (see leasetime.go).
+//
+// A finalize and a restore remove the added values of max again. If such a value stays because the text may
+// have set it, the next "config diff" shows its removal, and the next apply removes it.
 
 // defaultsAt is defaultSettings for a cluster at that feature level.
 func defaultsAt(level uint32) *Effective {

@@ -11,6 +11,11 @@ import (
 	"port67/storage/reservation"
 )
 
+// If neither a relay agent, the frame nor the link-local address shows the hardware address of a DHCPv6
+// client, reservations and classes use the Ethernet address in a DUID of type 1 or 3, as ISC dhcpd and Kea
+// do. That address is not stored in the lease and is not used for identity.match or takeovers, because the
+// DUID is the same on all cards of a machine and outlives the card that it was made from.
+
 // Identifier is a kind of identifier by which reservations are matched to clients.
 type Identifier string
 
@@ -72,7 +77,7 @@ func (c *Compiled) IdentityOf(key, hardware lease.Key, relayInfo string, classes
 
 // HardwareInDUID returns the Ethernet address in a DUID-LLT or DUID-LL as raw octets, otherwise ""
 // (RFC 9915 §11.2, §11.4). All cards of a machine send the same DUID, so the address selects reservations and
-// classes, but never proves that two clients use the same card (design/dhcpv6.md#hardware-addresses).
+// classes, but never proves that two clients use the same card.
 func (c *Compiled) HardwareInDUID(duid string) string {
 	const withTime, withoutTime, timeOctets, octets = "\x00\x01\x00\x01", "\x00\x03\x00\x01", 4, 6
 	found := len(duid) == len(withTime)+timeOctets+octets && strings.HasPrefix(duid, withTime) ||

@@ -10,6 +10,11 @@ import (
 	"port67/storage/option"
 )
 
+// A client that cannot get its reserved address or prefix gets a substitute from a pool, with the settings of
+// its reservation. The lease time is the exception: it is at most that of the pool and of the client's
+// classes. A shorter lease time of the reservation applies, because the client then moves sooner. bootp.lease
+// is not shortened, because a BOOTP client does not ask again.
+
 // defaultSettings returns the settings that apply if nothing is configured.
 //
 //	lease      1 h: short enough that an address comes back within the day, long enough that renewals
@@ -80,7 +85,7 @@ func (p *CompiledPool) substitutes(res *CompiledReservation) bool {
 }
 
 // noLongerThan returns e with lease times that do not exceed those of limit. A client with a substitute
-// address then asks again, and moves to its reserved address (design/pools.md#substitute-addresses).
+// address then asks again, and moves to its reserved address.
 func (e *Effective) noLongerThan(limit *Effective) *Effective {
 	short := *e
 	short.LeaseDefault = min(e.LeaseDefault, limit.LeaseDefault)

@@ -11,6 +11,15 @@ import (
 	"port67/storage/lease"
 )
 
+// The maximum of a single lease time rises during inheritance instead of parsing, because one class applies
+// in subnets with different times.
+//
+// If no level sets lease.max, a client gets at most its default lease time. A recovery waits for the default
+// lease times, so it then covers every lease. The maximum is found after all levels and classes, and is never
+// stored, because a subnet with a short default would otherwise inherit the long maximum of an outer level.
+// In a class or a reservation, a default of more than a day raises the shorter maximum of a subnet or pool,
+// because existing files depend on that for classes and global reservations.
+
 // oneDay is the lease.max of a cluster below feature.DefaultAsMax, if no level sets that key.
 const oneDay lease.Seconds = 86400
 
@@ -22,8 +31,7 @@ type leaseBounds struct {
 	former       bool          // the rules below feature.DefaultAsMax apply
 }
 
-// longest returns the longest time that a client can get by requesting one
-// (design/configuration.md#the-longest-lease).
+// longest returns the longest time that a client can get by requesting one.
 func (b leaseBounds) longest() lease.Seconds { return cmp.Or(b.most, b.usual) }
 
 func (e *Effective) leaseBounds() leaseBounds {
@@ -45,8 +53,8 @@ func (e *Effective) setLeaseBounds(b leaseBounds) {
 }
 
 // under returns the result of applying l on top of b. A single lease time lowers a longer minimum, and its
-// maximum rises to a longer default of an inner level (design/configuration.md#a-single-lease-time).
-// Any maximum rises to a default of more than a day, which needs no max next to it.
+// maximum rises to a longer default of an inner level. Any maximum rises to a default of more than a day,
+// which needs no max next to it.
 func (b leaseBounds) under(l *LeaseTimes) leaseBounds {
 	override(&b.least, l.Min)
 	override(&b.usual, l.Default)

@@ -194,7 +194,7 @@ func Origin(levels []Level, set func(*Settings) bool) string {
 
 // OptionOrigins returns the names of the levels that supply an option's value for a client of these classes,
 // innermost first. The result is empty if the option is not set, and has several names only if sub-options
-// are merged (design/configuration.md#sub-options). Without classes, templates are left out.
+// are merged (see option.go). Without classes, templates are left out.
 func OptionOrigins(levels []Level, code uint8, classes []string) []string {
 	guarded, unguarded := optionLayers(levels, code, classes)
 	var out []string

@@ -13,6 +13,23 @@ import (
 	"port67/storage/option6"
 )
 
+// These settings cause a warning:
+//
+//   - A router lies outside its subnet, or is the network address. There is no warning if the subnet mask is
+//     255.255.255.255, or if a classless route puts the outside router on the link.
+//   - The gateway of a classless route lies outside its subnet. There is no warning if the gateway is
+//     0.0.0.0, if the subnet mask is 255.255.255.255, or if another route puts the gateway on the link.
+//   - A router or DNS server is 0.0.0.0 or ::.
+//   - The address of a DNS, NTP, boot or other server lies in a pool, and is neither excluded nor reserved.
+//     Only a diff knows the addresses of nodes, and the reservations outside the file.
+//   - The address of a server is a loopback address, except in a reservation.
+//   - A value other than the name or note of a subnet or pool contains curly quotes or an invisible
+//     character.
+//   - An expression compares a hardware address, or another text with a fixed spelling, with a text that
+//     never matches. The text is not corrected, because a stored configuration must keep its meaning.
+//   - A change reserves an excluded address or prefix.
+//   - A change removes a subnet that has reservations, and no other subnet takes them over.
+
 // routers warns of routers that the clients of subnet p probably cannot use. A router in a subnet of another
 // link is a contradiction, and so is the broadcast address.
 func (v *validator) routers(p netip.Prefix, levels []pathSettings) {

@@ -13,6 +13,34 @@ import (
 	"port67/storage/option6"
 )
 
+// An option is stored as its code, its wire octets, and the name of its sub-option space. The octets of
+// option 43 do not show their vendor, so without the name they could not be written back as text or merged.
+// The name is set only if the value was written as sub-options, and is never guessed. A tree of separate
+// sub-options would force inheritance, diffs, the API and the packet path to handle two kinds of options.
+//
+// The octets are canonical: ascending codes, each code once, and an End only if the space requires it. So
+// equal configurations have equal octets.
+//
+// Two levels are merged by sub-option only if they have the same space; otherwise the inner level wins.
+//
+// Enterprises are independent of each other, so a level keeps the inherited enterprises that it does not
+// list. In DHCPv6 option 17, the stored form does not say whether a value consists of sub-options, so two
+// values of an enterprise are merged if both can be read as sub-options.
+//
+// Spaces nest two deep, because no standard needs more, and cannot contain themselves.
+//
+// Options that never came into use have no name.
+//
+// add-default-to-121 and nul-terminate are applied when the reply is built, because they depend on several
+// options or levels.
+//
+// Limits: if the definition of a space changes, values that no longer fit must be written again, which
+// applying the file does. Lengths are checked only outside classes, so if a class takes one enterprise beyond
+// 255 octets, only the class's sub-options are sent. Options 99, 123, 144 and 220 are plain octets.
+//
+// The size of a reply depends on what the client requests and allows, so the configuration check can only
+// estimate it. It warns if all options of a subnet together exceed 576 octets.
+
 // Definitions returns the standard options together with the options that c defines. Invalid definitions are
 // omitted; Validate reports them.
 func (c *Config) Definitions() *option.Definitions {

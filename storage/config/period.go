@@ -7,12 +7,15 @@ import (
 	"strings"
 )
 
+// A period only restricts new leases, so a wrong clock cannot affect safety. Recurring times of day or week
+// are not supported.
+
 // Moment is a wall-clock time in whole seconds since 1970, UTC. The zero Moment means unset.
 type Moment int64
 
 // Period is the time during which new clients get addresses; an unset end is open. The answering node checks
-// the period with its own clock, and Apply relies on the result in the command
-// (design/pools.md#opening-times): the implicit classes before@FROM and after@UNTIL.
+// the period with its own clock, and Apply relies on the result in the command: the implicit classes
+// before@FROM and after@UNTIL.
 type Period struct {
 	From  Moment `json:"from,omitempty"`
 	Until Moment `json:"until,omitempty"`

@@ -14,6 +14,17 @@ import (
 
 // Reservations are stored in the configuration, or outside it as records of the replicated state. The
 // look-ups in this package search both. If the two conflict, the configuration takes precedence.
+//
+// A template that selects reservations by class is evaluated once per message, and only a reserved value goes
+// into the command, so thousands of ports cost as much as one. As a limit, member("known") does not see
+// reservations by class.
+//
+// Pools are split around the reservations in the configuration, but not around records: with 200,000 records,
+// each split would stall all nodes for milliseconds.
+//
+// A record keeps the prefix that its subnet had when the record was written. Rewriting the records at each
+// change of prefixes would make the log wait, and every preview would have to repeat that work. A record
+// without an address would also forget its origin, so a rollback could not undo a merge.
 
 // Beside makes c search records for reservations, too. c must not be shared yet. The log keeps changing the
 // records while c is in force.
@@ -280,7 +291,7 @@ func (c *Compiled) byAddress() map[netip.Addr]*CompiledReservation {
 }
 
 // A record stores the prefix that its subnet had when the record was written. Prefixes change, so the present
-// subnet is derived (design/configuration.md#the-subnet-of-a-record).
+// subnet is derived.
 
 // has reports whether r applies in s. A record without an address applies in every subnet that has taken
 // over a part of its prefix. An address may have got another use while its record had no effect.

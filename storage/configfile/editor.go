@@ -7,6 +7,24 @@ import (
 	"port67/internal/humanize"
 )
 
+// When the API changes a reservation, pool or subnet, only the bytes of that element change, so comments,
+// order and quotes survive. One editor in storage/configfile makes all these changes. The YAML library's
+// positions are not exact enough, so a small reader finds the bounds of values.
+//
+// Every result is decoded and verified. The two callers differ in their input, and so in their response to a
+// wrong result:
+//
+//   - Edit, for reservations, gets the old and the new configuration, and checks that the text means the new
+//     one. If the check fails, it regenerates the reservation, then its list, and then the whole text,
+//     because a script cannot edit by hand.
+//   - Part, for subnets and pools, gets the values as the user typed them, and checks that the text is valid
+//     and that only this subnet differs. If the check fails, it refuses the draft, because a person is
+//     present and would not want to lose all comments.
+//
+// Part does not accept a configuration, because the API would need a second parser for every value, with its
+// own messages. Instead, the decoder reports a wrong value, and the path of the problem identifies the field
+// of the form.
+
 // path leads from the top of a text to a value. Each step is a key, or the index of a list element in digits.
 type path []string
 
@@ -15,8 +33,8 @@ func (p path) last() string               { return p[len(p)-1] }
 func (p path) inner(steps ...string) path { return slices.Concat(p, steps) }
 
 // editor changes values of a YAML text and preserves all other bytes. It knows nothing about the meaning of
-// keys (design/configuration.md#editing-the-text). Its operations set, add, remove and replace return false
-// if the text has no such path, or if outline does not understand the text.
+// keys. Its operations set, add, remove and replace return false if the text has no such path, or if outline
+// does not understand the text.
 type editor struct {
 	text     string
 	root     piece

@@ -16,6 +16,12 @@ import (
 	"port67/storage/option6"
 )
 
+// A template is a key of its own, so that braces in a value stay text. A sub-option, a field or a space can
+// also be named "template", so the option's definition decides: a mapping with that key is a plain value if
+// the definition accepts it, unless it is also a valid template. Both readings fit only if the sub-option
+// "template" contains sub-options that its option has, too, and a text has a placeholder. The template then
+// applies, and "{value: {template: …}}" gives the plain value.
+
 // protocol holds the differences between the options of DHCPv4 and DHCPv6. DHCPv6 ignores the definitions.
 type protocol[C uint8 | uint16] struct {
 	find    func(d *option.Definitions, name string) (C, error)

@@ -13,6 +13,9 @@ import (
 
 // The YAML library needs up to 300 times the size of a text. So each long list is cut out of the text, and
 // parsed in pieces while it is read. An alias takes its place, which no reader can mistake for a value.
+//
+// Lists of 32 KiB or more are cut out of the text, and parsed in pieces while they are read. The rest may
+// have 1 MiB. Reading ends after 1,000 problems, and texts of more than 256 KiB are read one at a time.
 
 const (
 	// pieceLen is the size in bytes from which a list is cut out, and at which a piece ends with its element.

@@ -12,6 +12,42 @@
 //	  journal/     the history of leases, in segments; losing it does not affect the service
 //	  snapshots/   the newest three; 0700, because the library makes its files readable by all
 //
+// # Log segments
+//
+// hashicorp/raft-wal stores the log in append-only files of 16 MiB.
+//
+// Port67 supplies the file layer. Files are readable only by their owner, and are synced without their
+// modification time. 256 KiB of zeros are written ahead of the entries, because syncing an already written
+// region is a single write. Syncing a growing file, or a region reserved by "fallocate", also writes file
+// system metadata, which takes two to three times as long on ext4.
+//
+// These alternatives are worse:
+//   - raft-boltdb: it syncs twice per commit, stalls new entries while it removes old ones, never shrinks,
+//     and cannot detect a damaged entry.
+//   - raft-boltdb with one sync: its pages have no checksums, so nobody could tell whether they were written
+//     before the page that refers to them.
+//   - A log format of our own: a mistake costs most here, and raft-wal is widely used.
+//
+// Release 0.1.0 reads only raft-boltdb, so a node keeps that format below feature level 2. The conversion can
+// be interrupted at any moment: it copies the votes first, renames the new folder when it is complete, and
+// then deletes the old file. Both formats must stay while a release supports a direct upgrade from 0.1.0.
+//
+// # The check at each start
+//
+// The check reads the whole log, which has a few hundred megabytes at most.
+//
+// The file promises.db stores the term, the votes, and the index up to which the log was stored. That index
+// is written once per second and at shutdown, because writing it with each entry would add a second sync to
+// every ACK.
+//
+// Votes are also stored in the database of the segments. A flipped bit can silently revert a bbolt database
+// by one transaction, and a forgotten vote could be cast twice.
+//
+// # Lost data folders
+//
+// A node can keep writing to files that were deleted or moved, so no write reveals the loss. Twice per
+// second, it checks that the paths of its log's databases still lead to the files that it has open.
+//
 // This package is a shell.
 package disk
 

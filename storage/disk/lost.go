@@ -27,7 +27,7 @@ func (f *Folder) noteLogFiles() {
 
 // Lost reports whether the next start would certainly not find the open log, because its files were deleted,
 // moved, or replaced by copies. Other errors of the disk prove nothing, so they do not count. Lost blocks if
-// the disk hangs (design/storage.md#lost-data-folders).
+// the disk hangs (see the package comment).
 func (f *Folder) Lost() bool {
 	for name, opened := range f.logFiles {
 		named, err := os.Stat(f.Path(name))

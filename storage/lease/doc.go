@@ -22,5 +22,34 @@
 //	fork.go                     private tables that share their data with a frozen table
 //	check.go                    consistency checks of the indexes, for tests
 //
+// # Time
+//
+// lease.Instant counts whole seconds of cluster time from a round number that nobody can mistake for a date.
+// If it started at wall time, somebody would eventually compare the two. Wall time for people comes from the
+// calendar, so a log entry alone cannot be dated.
+//
+// # The layout in memory
+//
+// A lease is kept in memory in its canonical encoding, the same bytes as in snapshots and under the digest.
+// Structs in a B-tree take about three times the memory, and moving them dominates the cost of a command.
+// Parsing a lease allocates nothing, but a scan has to parse every lease, and a string from a lease keeps its
+// record alive.
+//
+// IPv4 leases are stored in a radix tree with blocks of 256 addresses, so a look-up needs no comparisons.
+//
+// Leases are found by client through a map of 64-bit hashes. The hash is seeded per process, so clients
+// cannot choose identifiers that collide and slow the log down. Every look-up compares and sorts its results,
+// so they do not depend on the hash or on map order.
+//
+// Packing records into larger blocks would relieve the garbage collector, but one lease that is never renewed
+// would keep its whole block alive.
+//
+// # Free addresses
+//
+// A node must find a free address in given buckets quickly, and "exhausted" must be true. The radix tree
+// records which addresses are taken, and each tree node knows which last octets are still free below it. An
+// absent subtree is entirely free, so the tree does not depend on the configuration, and a change of pools
+// rebuilds nothing.
+//
 // This package is pure.
 package lease

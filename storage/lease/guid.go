@@ -3,8 +3,12 @@ package lease
 import "strings"
 
 // An InfiniBand address has 20 octets and does not fit into chaddr, so a port identifies itself in its client
-// identifier or its DUID (RFC 4390 §2.1). Only the last 8 octets of the address, the GUID, never change
-// (design/dhcpv4.md#infiniband).
+// identifier or its DUID (RFC 4390 §2.1). Only the last 8 octets of the address, the GUID, never change.
+//
+// A GUID in the key hardware of a reservation is compiled as the client identifier 20:GUID. So it has the
+// precedence, the other forms and the rules without a quorum of a client identifier. The rules for cards
+// would not be safe, because they assume that every message shows the card in chaddr. A GUID in "hardware",
+// the forms in chaddr and in DHCPv6, and the GUID as pkt.hardware need feature level 11.
 
 // The lengths of a GUID, and of the link-layer address that ends with it (RFC 4391 §9.1.1).
 const (

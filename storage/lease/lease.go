@@ -2,6 +2,13 @@ package lease
 
 import "net/netip"
 
+// From feature level 11, a lease stores the first 64 octets of the vendor class, because events come from the
+// log, and the last messages of a node do not cover all clients. A changed vendor class causes no log entry
+// of its own, and is stored with the next command for the lease.
+//
+// A lease stores the end of a hold or quarantine (Withheld) separately from the end of its grace period
+// (Reusable), so that either can end without shortening the other.
+
 // Status is the stage of a lease in its life cycle.
 //
 //	Offered ──▶ Bound ──▶ Released

@@ -8,6 +8,10 @@ import (
 // IPv6 leases never overlap. The prefixes of one pool are disjoint, but its prefix length may change while
 // clients hold prefixes of the old length. Code that assigns an address or a prefix therefore calls At, which
 // considers all overlapping leases, and a new lease replaces all past leases that it overlaps.
+//
+// A search for a free prefix skips at most 256 leases of another length, because it runs in Apply. It can
+// therefore fail although a prefix is free. The usage of a pool omits prefixes of a former length, so the
+// pool looks emptier until their bookings end.
 
 // At returns the lease at now of address a or, if bits is not 0, of the prefix a/bits. If other leases
 // overlap it, the result is a lease without a client. That lease ends when one of the overlapping leases that

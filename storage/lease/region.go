@@ -1,5 +1,17 @@
 package lease
 
+// A /64 has more addresses than a table can store. So an address pool has at most 262,144 leases by default
+// ("limit"). The table also remembers at most 262,144 expired IPv6 leases in total, and forgets the oldest
+// first. Released leases count towards the limit even with early-reuse, because they stay in the table until
+// their bookings end.
+//
+// The search for an address starts at a position that is derived from the client's key and a secret of the
+// cluster. A restore from a backup changes this secret, so a forgotten client then gets another address.
+//
+// Used addresses are in a radix tree that omits levels with a single branch. It counts exactly, and readers
+// can share it like the tree for IPv4. With fixed regions in a B-tree, counting a /64 would visit one region
+// per lease, or need totals that are wrong for partial ranges.
+
 // region records which of 2^width consecutive IPv6 units are in which sets. It is the IPv6 counterpart of
 // block, and finds a free unit in the same way. Because the space is huge and sparsely used, a region can
 // begin anywhere, and levels with only one region are omitted.

@@ -12,6 +12,13 @@
 // The seed reproduces the schedule but not the outcome, because the processes run in real time. The exit code
 // is 1 if any guarantee was violated.
 //
+// A failure may not recur for days. So nodes log at debug level, and the run prints their lines about the
+// client and the history of the address. A packet capture would show the answers, but not their reasons.
+//
+// A chaos run begins with two nodes and the real "dhcpctl cluster take-over", once with a current log and
+// once from an old image. "go run ./test/chaos -only take-over" runs it alone, and "-programs FOLDER" runs it
+// with the programs of another release.
+//
 // This package is test machinery.
 package main
 

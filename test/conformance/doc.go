@@ -14,5 +14,22 @@
 // Start with vector.go. The table is in the files table*_test.go. The helpers for BOOTP, RARP and specific
 // clients are in bootp.go, rarp.go and clients.go.
 //
+// Unit tests do not show that the parts together put the right frame on the wire, or how other servers answer
+// the same message.
+//
+// Messages are built and read without server/dhcp4/wire4, so that a bug in it cannot hide itself.
+//
+// An unintended deviation of port67d is recorded in Known, and the lab fails when that record is no longer
+// true.
+//
+// Every difference between servers needs a note on which one follows the RFC, or "make conformance" fails.
+//
+// Each server gets an equivalent configuration, including settings that are not its defaults. A missing
+// setting appears as a difference.
+//
+// Limits: rules that need a second interface, another node or a changed configuration are tested elsewhere.
+// On the wire, one second without a reply counts as silence. The other servers are Debian's versions, which
+// are years behind their latest releases.
+//
 // This package is test machinery.
 package conformance

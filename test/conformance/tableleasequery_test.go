@@ -181,6 +181,6 @@ func leaseQueryFields(hasModem Edit) []Vector {
 			leaseQuery(has(other(0)), list(optBaseTime, optLeaseState)).client(1).want(active(), every(optBaseTime),
 				value(optLeaseState, 2))),
 			Note: unserved + " RFC 6926 §6.2 defines these options for queries over TCP; we send them in reply to any query that requests " +
-				"them ([design: Queries](design/leasequery.md#queries))."},
+				"them."},
 	}
 }

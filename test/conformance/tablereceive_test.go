@@ -28,7 +28,7 @@ func reception() []Vector {
 			discover(unicast(zero)).want(offer())),
 			Note: "RFC 2131 §4.4.4 allows a client that knows the server to send it a unicast message. Linux " +
 				"drops a unicast datagram from 0.0.0.0 before it reaches a UDP socket; only servers with a packet " +
-				"socket receive such a datagram ([design: Receiving](design/sockets.md#receiving))."},
+				"socket receive such a datagram."},
 		{Rows: "V4-002", Asks: "op 2: silence", Note: "RFC 951 §7.2: op 2 is a reply, which is not meant for servers.", Steps: then(
 			discover(set(func(d *Draft) { d.Op = 2 })).silent())},
 		{Rows: "V4-003", Asks: "235 octets: silence", Steps: then(discover(cut(235)).silent())},

@@ -1,12 +1,24 @@
 // Package forecasts tests forecasts against reality. It generates sites with their devices and an edit, makes
-// the forecast, then really applies the edit and lets every device renew and restart
-// (design/admin.md#testing-the-forecast). Its devices and its node share no code with the rehearsal.
+// the forecast, then really applies the edit and lets every device renew and restart. Its devices and its
+// node share no code with the rehearsal.
 //
 //	site.go    the generator, and the edits
 //	text.go    a site as our configuration, and as that of ISC dhcpd
 //	device.go  the clients
 //	node.go    a node in virtual time
 //	trial.go   the order of a trial, and the comparison
+//
+// The sites have shared networks, relay agents, classes, reservations and firmware, and get up to two random
+// edits. The test fails if a device notices more than the forecast says, or if the forecast names more than 5
+// % of the devices that notice nothing. The sites have only DHCPv4. Two effects are outside of the forecast:
+// firmware that was never seen, and a pool that fills up because all devices boot at once.
+//
+// These commands play more sites. They test config diff, rehearse against a node that writes leases like ISC
+// dhcpd, and rehearse against the real dhcpd:
+//
+//	go test ./test/forecasts -v -run Edits -sites 2000
+//	go test ./test/forecasts -v -run Moves -sites 2000
+//	sudo go test -tags lab ./test/lab -v -run GeneratedSitesOfDhcpd -dhcpd-sites 100
 //
 // This package is test machinery.
 package forecasts

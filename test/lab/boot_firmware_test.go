@@ -18,6 +18,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// TestBootFiles_Firmware kills the node from which QEMU is loading, and restarts the machine. By default it
+// boots a BIOS, whose network ROM is iPXE. "sudo make firmware" adds UEFI PXE and UEFI HTTP boot, each also
+// behind "dhcrelay". It also boots the examples of netboot.md: Debian's installer with BIOS and with Secure
+// Boot, and iPXE over IPv6. U-Boot loads a kernel at an MTU of 1,450.
+
 // debianTree is the folder of the package debian-installer-12-netboot-amd64.
 const debianTree = "/usr/lib/debian-installer/images/12/amd64/text"
 

@@ -178,7 +178,7 @@ func TestChaos_P10_CutOff(t *testing.T) {
 		r.must(r.Heal(t.Context(), i))
 	}
 	// The first clients came just before a partition, so they may not show which nodes their agents reach
-	// (design/results.md#who-receives-the-messages). Their renewals pass no agent.
+	// (see package server/diag/coverage). Their renewals pass no agent.
 	r.load.Add(load.Group{Clients: 600, Rate: 10, Via: []int{1, 2, 3}})
 	r.steadyButDependent(1)
 }

@@ -54,7 +54,7 @@ func TestCaptureCommand(t *testing.T) {
 	if acks, err := c.Filter(ctx, "dhcp.option.dhcp == 5 && dhcp.ip.your == "+bound.Address); err != nil || len(acks) != 1 {
 		t.Errorf("the ACK of %s: %v, %v", bound.Address, acks, err)
 	}
-	// A captured client message can be passed to dhcpctl explain, as docs/operations/explain.md describes.
+	// A captured client message can be passed to dhcpctl explain, as docs/operations/diagnosis.md describes.
 	heard, err := c.Filter(ctx, "dhcp.option.dhcp == 1", "udp.payload")
 	packet := filepath.Join(l.Dir(), "heard.hex")
 	if err = errors.Join(err, os.WriteFile(packet, []byte(strings.Join(heard, "\n")), 0o600)); err != nil {

@@ -341,7 +341,7 @@ func TestDNSUpdates(t *testing.T) {
 	began := time.Now()
 	c.every(t, some(1, most), func(n int) error { return c.bind(ctx, n, fmt.Sprint("client-", n)) })
 	t.Logf("%d clients have their addresses after %v", most, time.Since(began))
-	// A node that stands by may still repeat a REQUEST with the old name (design/dns.md#renamed-clients).
+	// A node that stands by may still repeat a REQUEST with the old name (see server/dns/names/rename.go).
 	awaitHandled(ctx, t, l, 2*len(c.names))
 	leader, err := l.Leader(ctx)
 	if err != nil {

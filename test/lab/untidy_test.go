@@ -20,8 +20,18 @@ import (
 	"port67/test/clients"
 )
 
-// A healthy but untidy site raises no critical alarm, and each outage in it does
-// (design/testing.md#the-untidy-site). The relay agents send to all nodes.
+// A rule for alarms can be right for each situation alone, and wrong in a network that has them all. So
+// TestUntidy plays the harmless situations of test/lab/untidy_healthy_test.go at once on three nodes, each in
+// its own VLAN, with a service address and without. "check cluster" must never be critical, every running
+// node must stay ready, and the status must count as many devices without an address as the list has.
+//
+// The outages of test/lab/untidy_outage_test.go then begin in the same site, with ten devices each. Each
+// outage must be critical within 60 s, name its cause, list its devices, and end only after the repair. "make
+// verify" plays the healthy phase for two minutes, and "sudo make lab LAB=TestUntidy LAB_FULL=1" for 30
+// minutes.
+
+// A healthy but untidy site raises no critical alarm, and each outage in it does. The relay agents send to
+// all nodes.
 //
 //lab:heavy
 func TestUntidy_NodeAddresses(t *testing.T) { playUntidy(t, false) }

@@ -19,6 +19,19 @@ import (
 	"port67/storage"
 )
 
+// Golden files show that a new release reads old data. They do not show that an old node survives the
+// entries, snapshots and messages of a new one. So the lab builds the last release and upgrades three nodes
+// under load. On the way it kills a leader, and tries the keys of all higher levels and a forced deletion,
+// under an old and under a new leader. Then it downgrades every node on the new release's data. The test thus
+// fails if anything new is written before its feature level. The new build claims an additional feature
+// level, so there is always a level to raise.
+//
+// .ci/release names the version, commit and feature level of each earlier release, newest first, because a
+// clone may lack tags.
+//
+// Releases before the last one are upgraded with all nodes stopped: the test follows the steps that "upgrade
+// run" prints, and checks the leases and the feature levels. "make upgrades" starts from every such release.
+
 // At full size, the test has more clients, and the cluster stays mixed for longer.
 //
 //lab:long

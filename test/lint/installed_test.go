@@ -107,7 +107,7 @@ func allMessages(t *testing.T) map[string]string {
 	return texts
 }
 
-// The manifest keeps the choices of design/cluster.md#updates-in-kubernetes, and Prometheus can reach the pods.
+// The manifest keeps the choices that its comments explain, and Prometheus can reach the pods.
 func TestKubernetes_Choices(t *testing.T) {
 	manifest := load(t).text(t, "ops/deploy/kubernetes/port67.yaml")
 	for _, want := range []string{
@@ -119,7 +119,7 @@ func TestKubernetes_Choices(t *testing.T) {
 	}
 }
 
-// Kubernetes gives a node's machine to no other pod: see design/cluster.md#priority-in-kubernetes.
+// Kubernetes gives a node's machine to no other pod: see ops/deploy/kubernetes/port67.yaml.
 func TestKubernetes_KeepsTheNodes(t *testing.T) {
 	manifest := load(t).text(t, "ops/deploy/kubernetes/port67.yaml")
 	for _, want := range []string{

@@ -7,6 +7,31 @@ import (
 	"time"
 )
 
+// A node can lose its peers for longer than a booking while clients still reach it (design/cut-off.md#dhcp).
+// Whether a client then keeps its address depends on its timers, so test/clients has those of real clients.
+// Apple's client waits at least 60 s between two requests. lwIP counts whole minutes. DHCPv6 has neither
+// habit, so its clients wait 10 s, and then twice as long each time. These worlds play such cuts:
+//
+//   - "-aim plain-long-cuts": one cut, with leases of 5 to 20 minutes, and no other fault. The majority
+//     stays, dies later, or never exists.
+//   - "-aim long-cuts": several cuts under the full judge, with lost messages and changes of the
+//     configuration.
+//   - Real nodes, if the seed ends in 5: one cut, with leases of 270 s.
+//
+// New clients give the node without a quorum a true sign. Others give it a false one: they accept an offer
+// that no node has made. Except under the full judge, oracle.Cut makes two comparisons, and reports "lost":
+//
+//   - Beside a majority, the node must do no more harm than a dead node. From 25 s after a new client on the
+//     link, a client keeps its address if its timers would have let it rebind in time.
+//   - Without a majority, the node must do as well as a node that holds nothing back. If a client asks it
+//     while at least 60 s of its booking are left, the client keeps the address for that rest, or for one
+//     lease time if that is shorter.
+//
+// Limits: the second rule reads the booking from the node without a quorum, and allows 2 % of the time since
+// the cut for the errors of clocks. With leases below three minutes, the two rules can contradict each other,
+// because a rest below 90 s is worth giving, but leaves lwIP no time to rebind. No comparison covers
+// without-quorum, or the order of two ACKs.
+
 const (
 	// signWithin is the time in which a node without a quorum concludes from a client of the others that they
 	// serve.
@@ -23,8 +48,8 @@ const (
 )
 
 // Cut judges the clients of one link while a node has lost its peers, but not its clients. It assumes that no
-// message of a client is lost (design/testing.md#long-cuts). Times count from the start of the world. The
-// zero Cut is ready, and is not safe for concurrent use.
+// message of a client is lost. Times count from the start of the world. The zero Cut is ready, and is not
+// safe for concurrent use.
 type Cut struct {
 	Failures []string
 

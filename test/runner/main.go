@@ -15,6 +15,11 @@
 //	host.go       checks that the tests have not changed the machine
 //	summary.go    the end of the output
 //
+// # Continuing make verify
+//
+// Each result is written to build/verify.jsonl and synced as soon as its test ends, together with the commit
+// at which the run began. A plain "make verify" empties the file. "make verify AGAIN=1" adds to it.
+//
 // This package is test machinery.
 package main
 

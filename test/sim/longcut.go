@@ -8,7 +8,7 @@ import (
 )
 
 // This file plays cuts that outlast a booking, and the messages from which a node without a quorum wrongly
-// concludes that others serve. plaincut.go has the same for plain worlds (design/testing.md#long-cuts).
+// concludes that others serve. plaincut.go has the same for plain worlds (see test/oracle/cut.go).
 
 // paceClients gives most clients a pacing. The first device and the first machine only give false signs.
 func (c *cluster) paceClients() {

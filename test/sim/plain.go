@@ -17,6 +17,9 @@ import (
 	"port67/test/oracle"
 )
 
+// To save time, heartbeats and elections are four times slower than in the quickest other worlds, and nodes
+// share buckets and extend bookings five times less often.
+
 // plainAim is the aim of plain worlds.
 const plainAim = "plain"
 

@@ -80,7 +80,7 @@ func contests(c storage.Command, l *lease.Lease, own bool) bool {
 }
 
 // committedIn returns the number of entries that a node's log proves to be committed. The first ones are in
-// its snapshot (design/backups.md#surviving-disks).
+// its snapshot (see package cluster/salvage).
 func committedIn(log []record, snapshot int) int {
 	sure, previous := snapshot, -1
 	for i := snapshot; i < len(log); i++ {

@@ -14,7 +14,7 @@ import (
 )
 
 // This file plays a node that loses its peers for longer than a booking, and the regulars: clients on the
-// quiet link that keep their leases by the timers of real clients (design/testing.md#long-cuts).
+// quiet link that keep their leases by the timers of real clients (see test/oracle/cut.go).
 
 // longCutLease is short, but lets all regulars rebind before they give up.
 const longCutLease = 270 * time.Second

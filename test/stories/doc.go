@@ -23,5 +23,40 @@
 //	pings_test.go    the devices that answer pings; clones, changing cards and second cards
 //	client*_test.go  the leases and messages of a client
 //
+// # Drawn worlds
+//
+// In each drawn world, an administrator keeps changing one link: its pools, masks, lease times and
+// reservations. The administrator uses the admin API, and also replaces, swaps and replugs devices, whose
+// addresses are reserved for cards or ports.
+//
+// Limits: all clients are behind relay agents, so no answer to a probe has a hardware address. A client
+// answers no probe while it reboots. Leases last up to 140 s, so that the grace period of 11 s cannot hide a
+// wrong booking. Clocks are exact, no process is paused, and a write takes no time and survives a crash. A
+// cut holds in both directions, except in the worlds of pairs. A restore looks for old nodes only from its
+// first start on. No node holds a service address. DNS, bulk leasequery, event receivers, inventories and
+// calls between admin ports use real sockets, so a story must not use them.
+//
+// # Pairs with an arbiter
+//
+// A third of the ordinary worlds of two nodes have an arbiter in memory. TestPairs draws shorter worlds that
+// have nothing else: three episodes of crashes, freezes, cuts in one or both directions, clean stops,
+// removals, stalled winners and take-overs by hand. One in six begins with an upgrade.
+//
+// For each machine, the arbiter can be down, hung, empty or read-only. It can lose a request or a reply,
+// answer late, and apply a swap twice or long after its call has failed. After a single failure, new clients
+// of both families must get addresses within 10 s. The stories arbiter-*.story play one situation each, and
+// find the bugs that "make mutants" plants in the rules.
+//
+//	go test ./test/stories -run Pairs -v -timeout 0 -worlds 500 -from 1
+//
+// Limits: a frozen machine is cut off from its partner, the clients and the arbiter, but its timers run. Only
+// a winner's take-over really stalls.
+//
+// # Connections between components
+//
+// The command make mutants deletes some of the connections between the components of a node, and a story must
+// fail for each of them. A story names the alarms that it expects, because a model that predicted them would
+// be a second implementation.
+//
 // This package is test machinery.
 package stories

@@ -17,7 +17,7 @@ import (
 	"port67/storage/membership/redundancy"
 )
 
-// This file plays the steps for n1 and n2 as a pair with an arbiter (design/testing.md#pairs-with-an-arbiter).
+// This file plays the steps for n1 and n2 as a pair with an arbiter (see the package comment).
 
 const (
 	// pairLease is the lease time of the tenants of a pair.

@@ -11,6 +11,13 @@
 //	leader.go      when the leader hands over, and to whom
 //	timeouts.go    how measured delays lengthen Raft's timeouts
 //
+// Raft has no priorities, so the leader ranks itself against each voter. Differences that clients notice come
+// first, such as a full disk, missing contacts or slow commits. Otherwise the leader prefers a voter that is
+// neither a witness nor drained, and that reaches more members.
+//
+// A leader that is short of processor time hands over only if it cannot serve clients or lacks disk space,
+// because the load would follow the leadership.
+//
 // This package is pure.
 package leadership
 

@@ -1,6 +1,43 @@
 // Package migrate has the commands of dhcpctl for a move from another DHCP server: import copies its
 // configuration and leases, sync follows its files, and rehearse compares its answers with ours.
 //
+// # Imports and edits
+//
+// An import is not based on the account's last file if the operator has edited that file. If neither the base
+// revision nor the current revision is an unedited import, import --apply treats every change as the loss of
+// an edit, because the text before the edits is not stored. Added reservations are exempt if the old server's
+// files have changed. If no stored revision is from an import, only the rules of "config apply" hold, because
+// a script may replace its own file with a first import. A text from sync counts as edited, because it has
+// the settings of the site file. dhcpctl makes this check, because the node cannot distinguish an import from
+// a file whose author has reverted the edits.
+//
+// With "import --apply --leases --dry-run", the node judges the leases by its present configuration, and
+// dhcpctl corrects the result by the subnets of the new one. Sending the configuration with each page of
+// leases would make the node parse it hundreds of times. dhcpctl sends four pages of leases at a time, which
+// fills batches and leaves room for clients.
+//
+// # Sync
+//
+// "dhcpctl sync" runs on the provisioning host, so the nodes need no OMAPI, and accept its files at every
+// feature level. The decoder reads the site file on top of the converted configuration. So the merge knows
+// every key and every spelling of an option, and each problem has its line in the site file.
+//
+// The base revision for concurrent edits is the last revision that equalled the files. The account's last
+// file counts only if sync has written it, because a person may use the same account. A run finds that
+// revision by its comment, or in the state folder if the run had nothing to apply. So a run that is killed
+// leaves nothing to repair.
+//
+// A run removes hosts only if two readings of the files lack the same hosts, and if the files were not
+// written for a second after the first reading. The files of the command line stay open during that second,
+// so a generator that renames complete files is never waited for.
+//
+// A lease that loses its reservation never causes a refusal, because deleting a running host is daily work.
+// So only a run that a person reads asks for the forecast.
+//
+// A run tells the cluster its interval, as the key every of an inventory does. The cluster does not infer the
+// interval from the runs, because a hook that runs often for an hour would look like a timer that has then
+// stopped. The unit asks systemd whether its timer is active, because hooks start the same unit.
+//
 // This package is a shell.
 package migrate
 

@@ -21,7 +21,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// This file sends the result of each run to the cluster (design/configuration.md#results-of-sync).
+// This file sends the result of each run to the cluster (see the package comment).
 
 const (
 	// sendWait is the timeout for sending a result. It is short, because a provisioning system may be waiting.

@@ -15,8 +15,7 @@ import (
 	"port67/internal/textfile"
 )
 
-// This file refuses the inputs that a parser of flags would drop in silence
-// (design/admin.md#inputs-that-make-no-difference).
+// This file refuses the inputs that a parser of flags would drop in silence (see the package comment).
 
 // The annotations of a flag.
 const (

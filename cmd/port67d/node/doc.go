@@ -1,5 +1,5 @@
 // Package node builds a node from its components, and runs it. The daemon, the demo and the tests of whole
-// nodes all call Run, each with its own Host (design/testing.md#one-assembly).
+// nodes all call Run, each with its own Host.
 //
 // Start with run.go, then read build.go for the components, and stop.go for the shutdown.
 //
@@ -22,6 +22,29 @@
 //	lastmessages.go          the last messages of clients: their file, and calls to other nodes
 //	logqueue.go outputs.go   the queue of the log; failures of optional outputs, and space for the lease log
 //	ready.go notify.go       readiness: /readyz, the ready file and systemd
+//
+// # Readiness and the watchdog
+//
+// Lost routes make a node unready only if another node has these routes, because a route that is missing on
+// all nodes would otherwise take the whole cluster out of service.
+//
+// For the watchdog, the commit path counts as stuck only if the leader answers, and the node's proposals have
+// had no result for 30 s. A node without a leader keeps feeding the watchdog, because it could not renew
+// leases after a restart.
+//
+// A node that stops waits for its listeners and background tasks for 5 s at most, so that a hung file cannot
+// prevent a restart.
+//
+// Go's runtime bypasses the queue of the log to report a crash, so a crash can lose the queued lines.
+//
+// # One assembly
+//
+// Most connections between the components of a node are optional, so the compiler does not notice if one is
+// missing. That is why there is only one Run.
+//
+// cmd/port67d/keys_test.go has a row for each key of the node file, and its test fails for a key without a
+// row. The rows write the files of a few nodes, and observe the effect of each key while these nodes run. If
+// only the lab can show an effect, the row checks that the lab's test exists and uses the key.
 //
 // This package is a shell.
 package node

@@ -1,5 +1,28 @@
 # Three nodes on the host networks of three machines. Clients and relay agents know the machines' addresses,
 # so each node must stay on the machine with its volume: set storageClassName to a class of local disks.
+#
+# The StatefulSet has the update strategy OnDelete, and "dhcpctl cluster upgrade wait" decides when a pod may
+# be deleted.
+#
+# These alternatives are worse:
+#   - RollingUpdate: with "podManagementPolicy: Parallel", the controller deletes a pod without looking at the
+#     pods with lower numbers, and ignores the disruption budget.
+#   - maxUnavailable of 1: it has no effect without the feature gate MaxUnavailableStatefulSet.
+#   - The policy OrderedReady: after all pods were down, the first pod never becomes ready, so no second pod
+#     is created. The field cannot be changed in an existing StatefulSet.
+#   - A preStop hook that waits: the pod is killed at the end of its grace period.
+#
+# The pods have the class system-node-critical, because the kubelet evicts every pod with a priority below two
+# billion when a disk is full. A quota in the manifests lets the namespace use this class in clusters that
+# restrict it. A node cannot leave its volume, so its pod also tolerates a machine that lacks resources, is
+# not ready, or has lost contact with the API server.
+#
+# These alternatives are worse:
+#   - Only the disruption budget: the kubelet ignores the budget, and so does the scheduler if it finds no
+#     other place for a more important pod.
+#   - A priority class of our own: its priority is at most one billion.
+#   - system-cluster-critical: it does not protect a node from the kernel when memory runs out.
+#   - A toleration for all taints: a pod would return to a machine immediately after "kubectl drain".
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

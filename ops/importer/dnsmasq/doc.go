@@ -9,5 +9,8 @@
 // same for DHCPv6. value.go encodes options as dnsmasq does, rest.go reports the settings that have no
 // translation, and lease.go reads the leases.
 //
+// Values for a tag that only dnsmasq's hosts set go into their reservations. Provisioning systems make one
+// tag per machine, and a node would have to test one class per machine for each message.
+//
 // This package is a codec.
 package dnsmasq

@@ -10,6 +10,20 @@
 // The package opens no files itself; the caller supplies a function for that. Statements that it does not
 // understand are reported as not imported, and anything that they restrict is not opened to all clients.
 //
+// The importer follows what dhcpd does, even where its manual suggests something else.
+//
+// "and" and "or" have the same precedence, and a comparison takes the rest of the test with it. Lease files
+// depend on this, because dhcpd writes them without parentheses.
+//
+// dhcpd reconciles the three lease times last, and the minimum wins. So the times of a class go into by-class
+// of the subnets and pools if the result differs between them.
+//
+// Values stay constants, because an expression for each option would run for every reply. A computed value is
+// solved for each host and subclass instead.
+//
+// no-boot-file is a key of its own, because an empty boot-file-name already means that the level sets
+// nothing.
+//
 // This package is a codec.
 package isc
 

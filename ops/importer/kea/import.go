@@ -14,6 +14,11 @@
 // an element. If it cannot translate a class restriction, it does not open the restricted element to all
 // clients.
 //
+// The importer has its own parser, because no library supports line numbers, comments and includes together.
+//
+// A DHCPv6 option value that clients must ignore causes a warning, not a refusal, because a configuration in
+// force may contain the value and must remain editable.
+//
 // This package is a codec.
 package kea
 

@@ -17,7 +17,7 @@ import (
 )
 
 // OptionData converts between the options of one level and the list option-data of Kea's API, without loss
-// (design/admin.md#hosts-in-keas-api).
+// (see package ops/keaapi).
 type OptionData struct {
 	Definitions *option.Definitions
 	IPv6        bool

@@ -1,5 +1,13 @@
 // Package syncguard decides whether dhcpctl sync may apply a generated file without a person, and keeps the
-// state between its runs (design/configuration.md#following-a-generator).
+// state between its runs (see package cmd/dhcpctl/migrate).
+//
+// An accepted omission is remembered by the keyword of the generated file, because our wording changes
+// between releases, and lines move.
+//
+// Hosts that are left out are remembered one by one. Counting them would take the deletion of one host and
+// the omission of another for one event. A run is refused only if a lost reservation belongs to a newly
+// omitted host that still has an identifier. Omissions are checked even if nothing would change, because such
+// a host changes nothing.
 //
 // This package is a shell.
 package syncguard

@@ -183,7 +183,7 @@ func (s *Service) followAt(ctx context.Context, maker *storage.Node, words strin
 }
 
 // The name of a login from a link is the name of the link's maker, such as "ada@example.org as ~chiefs". A
-// mark precedes each account on which the login depends (design/admin.md#login-links).
+// mark precedes each account on which the login depends (see the package comment).
 const (
 	// actsAs separates a person from the account that the person uses. Account names have no spaces.
 	actsAs = " as "

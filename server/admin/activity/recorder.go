@@ -5,6 +5,8 @@
 // The samples are not in the log, because they matter most while nothing can be committed. They are
 // kept for an hour. The sums of each minute are notes in the memory of the nodes (day.go).
 //
+// The samples are matched by the wall clock, so a wrong clock shifts the share of its node.
+//
 // This package is a shell.
 package activity
 

@@ -2,6 +2,10 @@
 // It also has fakes of the other parts of a node (answers.go), the harness that connects a test to a server
 // (calls.go), and the fixtures that the tests of several services share.
 //
+// Some faults appear only when the past outnumbers the present. admintest.Old builds the sample cluster after
+// five years of advance-time. The tests named TestOldSite ask this site and the young sample for look-ups, a
+// preview and the alarms, before and after a restore, and expect the same answers.
+//
 // This package is test machinery.
 package admintest
 

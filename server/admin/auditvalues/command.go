@@ -1,10 +1,17 @@
-// Package auditvalues derives the old and new values of an audit record from a command and the state that
-// the command is about to change (design/admin.md#old-and-new-values).
+// Package auditvalues derives the old and new values of an audit record from a command and the state that the
+// command is about to change.
 //
 //	command.go        finds the objects that a command changes
 //	configuration.go  the differences between two configurations
 //	reservation.go    the fields of a reservation outside the configuration
 //	values.go         the fields of accounts, tokens, keys and leases
+//
+// The node that is called derives the values from the command and its own copy of the state, and sends them
+// in Audited. The values of a configuration come from the tables of keys, and those of a reservation from its
+// table of fields. Apply only stores the text, and fills in the addresses that it has chosen. If Apply
+// derived the values, every node would compare large configurations while clients wait, and every new wording
+// would need a feature level. The price is that a change without an expected revision records an outdated old
+// value if another change overtakes it.
 //
 // This package is a shell.
 package auditvalues

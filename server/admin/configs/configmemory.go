@@ -18,7 +18,7 @@ const (
 // responseCopies is the number of copies of a text on its way to a caller.
 const responseCopies = 4
 
-// The bytes that a rehearsal needs (design/admin.md#memory-for-requests).
+// The bytes that a rehearsal needs (see internal/memlimit/budget.go).
 const (
 	bytesPerLease   = 40
 	bytesPerMessage = 550

@@ -42,9 +42,9 @@ const (
 
 var errRehearsalsBusy = errors.New("this node is busy with other previews; try again, or use another node")
 
-// forecast adds to resp which clients would notice p, and which of them would lose their addresses
-// (design/admin.md#rehearsing-a-change). A rehearsal that fails does not fail the call, because the leases
-// still show the worst effects.
+// forecast adds to resp which clients would notice p, and which of them would lose their addresses (see
+// package server/rehearsal/change). A rehearsal that fails does not fail the call, because the leases still
+// show the worst effects.
 func (s *Service) forecast(ctx context.Context, now *State, p *planned, resp *adminv1.DiffConfigResponse) {
 	next := p.next
 	ctx, release := memlimit.Step(ctx)

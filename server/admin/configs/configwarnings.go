@@ -90,7 +90,7 @@ func excludedReservations(old *config.Config, next *config.Compiled) []string {
 }
 
 // gainedLengths warns about each link that delegates prefixes under old, which may be nil, and gets another
-// prefix length under next. Nothing stores the hints of routers (design/dhcpv6.md#prefix-length-hints).
+// prefix length under next. Nothing stores the hints of routers (see storage/ia.go).
 func gainedLengths(old, next *config.Compiled) (out []string) {
 	if old == nil {
 		return nil

@@ -38,8 +38,8 @@ func CopiedRecords(c *config.Config, book *reservation.Book) map[uint64]reservat
 	return out
 }
 
-// endedRecords are records that the configuration has repeated, and that end with their lines in it
-// (design/configuration.md#the-owner-of-a-reservation).
+// endedRecords are records that the configuration has repeated, and that end with their lines in it (see the
+// package comment).
 type endedRecords []reservation.Record
 
 // endedBy returns the records that end if next is applied.

@@ -10,8 +10,8 @@ import (
 	"port67/storage/configfile"
 )
 
-// fileBlocksMark begins the line of a stored text that names the blocks that files have taken over
-// (design/configuration.md#blocked-devices). The line is a heading, so every release hides it.
+// fileBlocksMark begins the line of a stored text that names the blocks that files have taken over (see the
+// package comment). The line is a heading, so every release hides it.
 const fileBlocksMark = "# Revision 0 of the configuration, blocks of files:"
 
 // blockNames returns the names of the classes of c that block a device. c may be nil.

@@ -13,7 +13,7 @@ import (
 // outlineCopies is the memory for finding the receivers in a text, in multiples of its length.
 const outlineCopies = 8
 
-// TextFor returns the text of a configuration as the caller may read it (design/admin.md#urls-of-receivers).
+// TextFor returns the text of a configuration as the caller may read it (see the package comment).
 func TextFor(ctx context.Context, text string) (string, error) {
 	if api.EditsConfig(ctx) || !configfile.MayHaveReceivers(text) {
 		return text, nil

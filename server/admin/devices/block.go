@@ -186,7 +186,7 @@ const (
 	reasonMax = 200
 )
 
-// block is a class that keeps one device from being answered (design/configuration.md#blocked-devices).
+// block is a class that keeps one device from being answered (see package storage/config/blocklist).
 type block struct {
 	at          configfile.ClassAt
 	class       string

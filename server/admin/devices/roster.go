@@ -38,8 +38,8 @@ type Rosters struct {
 	latest *roster
 }
 
-// roster holds all known devices (design/admin.md#the-list-of-devices). A device is a chain of traces. A
-// roster does not change after it is built.
+// roster holds all known devices (see the package comment). A device is a chain of traces. A roster does not
+// change after it is built.
 type roster struct {
 	now     configs.State
 	records uint64   // the revision of the records

@@ -14,7 +14,7 @@ import (
 )
 
 // A list of leases, as dhcpctl and the console write it, describes more than its reservations: a device may
-// have several rows, and each row has both a device and a place (design/configuration.md#tables).
+// have several rows, and each row has both a device and a place (see the package comment).
 
 // isLeaseList reports whether the headings are those of a list of leases. Some may have been removed.
 func isLeaseList(headings []string) bool {

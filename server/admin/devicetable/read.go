@@ -1,5 +1,5 @@
-// Package devicetable reads and writes tables of devices (design/configuration.md#tables). For each row it
-// returns the reservations or the row's problems. It does not check whether the cluster would accept them.
+// Package devicetable reads and writes tables of devices. For each row it returns the reservations or the
+// row's problems. It does not check whether the cluster would accept them.
 //
 //	read.go      a file → its rows, one at a time
 //	head.go      finds the separator and the headings
@@ -14,6 +14,17 @@
 //	leases.go    the rows of a list of leases that give reservations
 //	write.go     reservations → a table that Read accepts
 //	config.go    the configuration of another server → reservations
+//
+// The reader never guesses the meaning of a column, because a source applies a table while nobody is looking.
+// An exact heading such as "ip" wins over one that only contains the word, so a column bmc_ip next to it
+// stays a label. If several columns fit a field equally well, the table is refused. The name is the
+// exception, because no client gets it. Pairing columns by their prefix would be a guess too, so it only
+// produces the proposal in the message.
+//
+// A source keeps the columns from which its reservations came, because better rules for headings must not
+// stop or change a source that works. No majority of rows decides which columns these are, because a table
+// may change most of its rows. Storing the reading would need a feature level, and would not help the sources
+// of earlier releases.
 //
 // This package is a codec.
 package devicetable

@@ -35,7 +35,7 @@ func mayHaveGiven(kind string, one *Column) bool {
 }
 
 // recall rules out the columns from which a source's reservations did not get a field, so that the source
-// keeps its reading (design/configuration.md#tables). The headings decide between the columns that remain.
+// keeps its reading (see the package comment). The headings decide between the columns that remain.
 func (c *chooser) recall(kind string) {
 	if c.opt.Earlier == nil || c.head.number == 0 || c.isNamed(kind) {
 		return

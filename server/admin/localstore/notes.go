@@ -6,6 +6,12 @@
 // Notes merge in any order and any number of times with the same result (notes.go), so the nodes need not
 // agree.
 //
+// The nodes copy the notes every few seconds, because merging the files only on request would lose the past
+// of a lost node. A note that was only extended is written about once a minute, so a crash of all nodes can
+// lose that much of its end.
+//
+// Periods are wall times, so a node with a wrong clock adds entries of its own.
+//
 // This package is a shell.
 package localstore
 

@@ -1,5 +1,10 @@
 // Package places finds the devices at a reserved place, and warns of a new place that is not the port of one
-// device (design/admin.md#reserved-places).
+// device.
+//
+// Only the leases show whether a circuit ID names a single port. A port with a hub or with a replaced device
+// has several leases, and so looks like a whole VLAN. So a new place causes warnings, and is never refused. A
+// reserved device without any lease has no known place, and a lease does not store all classes of its holder.
+// The alarm reservation_booked covers both cases as soon as the device asks.
 //
 // This package is a shell.
 package places

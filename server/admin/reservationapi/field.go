@@ -8,6 +8,11 @@
 //	home.go          whether a reservation becomes a record or a part of the configuration file
 //	hostsettings.go  the settings and the user context of a host in Kea's API
 //
+// A field is found by its name in the Go structs, with "reflect", and is converted according to its Go type.
+// The table's own parsers would be the wrong tool, because the API accepts other values than the file: it
+// trims spaces, refuses host bits in a prefix, and has only one host name. "protoreflect" gives no pointers
+// that flags could write to.
+//
 // This package is a codec.
 package reservationapi
 

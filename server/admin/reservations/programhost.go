@@ -12,8 +12,8 @@ import (
 	"port67/storage/reservation"
 )
 
-// isProgramHost reports whether a program has written r with the field settings or managed
-// (design/configuration.md#the-owner-of-a-reservation).
+// isProgramHost reports whether a program has written r with the field settings or managed (see the package
+// comment).
 func isProgramHost(r *reservation.Record) bool { return len(r.Extras) > 0 && r.Source == "" }
 
 // markProgramHost gives r one unset extra, unless r has extras.

@@ -18,7 +18,7 @@ import (
 )
 
 // recordGuard holds the fields of a request that were designed for reservations in the configuration file
-// (design/configuration.md#expected-revisions-of-records).
+// (see the package comment).
 type recordGuard struct {
 	expected     *uint64 // the revision of the configuration that the caller has seen; nil if it names none
 	comment      string

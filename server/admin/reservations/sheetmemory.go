@@ -9,7 +9,7 @@ import (
 	"port67/internal/memlimit"
 )
 
-// The memory for tables (design/configuration.md#memory-for-tables).
+// The memory for tables (see the package comment).
 const (
 	// largeTable is the size in bytes from which a node holds only one table at a time.
 	largeTable = 256 << 10

@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// This file stores the results of dhcpctl sync (design/configuration.md#results-of-sync).
+// This file stores the results of dhcpctl sync (see the package comment).
 
 const (
 	syncSubject = "the result of dhcpctl sync"

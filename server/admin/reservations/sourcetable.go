@@ -373,8 +373,8 @@ func (s *Service) commitNote(ctx context.Context, c storage.Command) error {
 const finishWait = 20 * time.Second
 
 // begin notes in the log that this node begins a large table, and refuses the table while an earlier one is
-// unfinished. So a table that ends a node does not end the next (design/configuration.md#memory-for-tables).
-// The caller must call finish unless there is an error.
+// unfinished. So a table that ends a node does not end the next (see the package comment). The caller must
+// call finish unless there is an error.
 func (s *Service) begin(ctx context.Context, at *sourceView, size int) (finish func(), err error) {
 	before := s.troubleOf(at.Name)
 	for end := time.Now().Add(finishWait); alarms.IsUnfinished(before); before = s.troubleOf(at.Name) {

@@ -1,6 +1,25 @@
 // Package sso authenticates browser users at an identity provider, using the OpenID Connect authorization
 // code flow with PKCE. The operator's configuration, not the provider, decides which account a user gets.
 //
+// The node file maps values of an OpenID Connect claim to existing accounts. A person gets an ordinary login
+// of that account, with the person's name attached. So no new state is replicated, and the provider cannot
+// create accounts. The provider is contacted only during a sign-in, so nothing else depends on it.
+//
+// A pending sign-in is stored in a browser cookie and not on the node, so outsiders cannot use up memory.
+//
+// The command dhcpctl login uses the same sign-in. It listens on a port on loopback, and the last redirect
+// sends the operator's browser there with the token.
+//
+// These alternatives are worse:
+//   - Creating an account at the first sign-in: the account remains after the person has left, and its role
+//     is a guess.
+//   - Roles in the provider's claims: the provider's group administrators would silently become DHCP
+//     administrators.
+//   - Settings in the replicated configuration: the configuration would contain the secret, or only half of
+//     the settings, and each node has its own URL.
+//   - Fetching the groups that Entra ID omits from a token: the node would need a permission to read the
+//     directory, and code for one provider. The provider can send fewer groups instead.
+//
 // This package is a shell.
 package sso
 

@@ -81,9 +81,9 @@ func checkFile(info fs.FileInfo) error {
 	return nil
 }
 
-// reach opens the file or folder with exactly that name, if everybody can reach it and it is not secret
-// (design/boot.md#private-files). It opens boot.folder anew, so that the folder can be replaced. left reports
-// whether a link on the way is absolute or leaves the folder.
+// reach opens the file or folder with exactly that name, if everybody can reach it and it is not secret (see
+// the package comment). It opens boot.folder anew, so that the folder can be replaced. left reports whether a
+// link on the way is absolute or leaves the folder.
 func reach(folder, name string, secret inodes) (f *file, left bool, err error) {
 	w := &walk{folder: folder, secret: secret}
 	f, err = w.run(name)

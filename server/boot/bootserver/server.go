@@ -1,6 +1,36 @@
 // Package bootserver serves boot files over TFTP and HTTP (design/boot.md#the-servers). It only reads the
 // replicated state, and package boot decides what a machine gets.
 //
+// A transfer fails if its file is overwritten.
+//
+// A node runs at most 1,024 transfers, and 8 for one address. HTTP allows 32 connections for each machine,
+// and 32 for all other hosts together. boot.rate limits the total rate, so that transfers leave room on the
+// link for heartbeats. By default it is half the speed that the kernel reports for the cluster's interface
+// when the node starts. Both protocols listen in each VRF that the node serves, which needs Linux 5.0.
+//
+// # Private files
+//
+// Anybody in a served subnet can ask for any name, and the node's user can read the cluster's keys. So a node
+// sends a file only if its mode lets everybody read it, as tftp-hpa does. Everybody must also be able to
+// enter each folder on the way, including the folders that a symbolic link passes. The mode of boot.folder
+// itself and of the folders above it does not matter, because the operator has chosen to publish that folder.
+//
+// Modes do not protect the node's own secrets, because a volume or a "chmod -R" can make them readable. So
+// the node lists the device and inode numbers of everything in its data folder, of the node file, and of the
+// key files that the node file names. It refuses these files and folders under any name, which covers hard
+// links and bind mounts. A copy is another file, and only its mode protects it.
+//
+// The node opens a path part by part, resolves links and ".." itself, and checks each descriptor instead of
+// its name. So only a link can leave the folder, and a rename between the check and the transfer changes
+// nothing. os.Root would confine the path too, but does not show the folders on the way.
+//
+// For doctor, a node checks every file as a request would, and hashes it. Of a file above 32 MiB, it hashes
+// only the size and 4 MiB at each end. After 2 s it reports that the check is unfinished, and continues for
+// at most 250,000 entries and 10 minutes.
+//
+// A boot folder that overlaps with a secret causes a warning, and does not prevent the start, because boot
+// files must not stop DHCP.
+//
 // This package is a shell.
 package bootserver
 

@@ -78,7 +78,7 @@ func (s *sockets) sharePorts() {
 }
 
 // followVRFs runs sockets in each served VRF, because the default VRF's sockets usually receive nothing from
-// there (design/sockets.md#vrfs). running holds the function that stops the sockets of each VRF.
+// there (see package server/listen). running holds the function that stops the sockets of each VRF.
 func (s *Server) followVRFs(ctx context.Context, running map[int]func(),
 	run func(ctx context.Context, on sockets, vrf int),
 ) {

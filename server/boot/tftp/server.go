@@ -1,7 +1,43 @@
 // Package tftp is a TFTP server that only sends (RFC 1350, RFC 2347 to RFC 2349, RFC 7440;
 // design/boot.md#the-servers). The caller decides who gets which file.
 //
-// The functions in packet.go are pure, and sender.go knows no sockets. This package is a shell.
+// The functions in packet.go are pure, and sender.go knows no sockets.
+//
+// The package uses no library, because a library owns the sockets and the loop of a transfer. The node needs
+// both for the MTU, for VRFs, for windows, and to stay silent when it is busy. It follows these rules:
+//
+//   - A block is at most as large as the MTU of the route allows, because U-Boot and many ROMs drop
+//     fragments. Above an MTU of 1,500, larger blocks need boot.tftp-block-size, because a client may ask for
+//     more than its own link carries.
+//   - Block 0 follows block 65,535, because firmware expects that.
+//   - A window has at most 64 blocks and 96 KiB, because it is sent in one burst.
+//   - At most 1,032 octets are sent before the first acknowledgement, because the source of a request may be
+//     forged.
+//   - A repeated request starts no second transfer, because the client would continue only one of them.
+//   - A request that is cancelled at once is not recorded, because UEFI asks for the size, cancels, and asks
+//     again.
+//
+// # Speed
+//
+// This command measures a boot storm, and compares TFTP with dnsmasq:
+//
+//	sudo go test -tags lab,grpcnotrace ./test/lab -v -run TestBootFiles_Storm -boot-figures
+//
+// The clients run on the same 2 cores as the servers, and use blocks of 1,468 octets. The ratios to dnsmasq
+// are the medians of nine runs, each with 11 turns of each server. The other figures are from one run.
+//
+//   - TFTP to one client: 1.12 times dnsmasq (0.99 to 1.17).
+//   - TFTP to 100 clients: 1.02 times dnsmasq (0.88 to 1.12).
+//   - 40 MB at a round trip of 2 ms, which the client adds: 4.1 s with a window of 16, and 60 s without a
+//     window.
+//   - 500 transfers of 174 kB from the leader, with 5 % loss in each direction: all complete within 30 s,
+//     without an election.
+//   - New leases, at 300 clients per second: 300 per second before the transfers, and 300 meanwhile.
+//
+// Without a window, both servers spend most of their time in the kernel, so neither can be much faster. One
+// loop for all transfers, as in dnsmasq, is no faster, and would use only one core.
+//
+// This package is a shell.
 package tftp
 
 import (

@@ -1,6 +1,17 @@
 // Package manual serves Markdown pages as HTML, so that the console's links to the manual work without
 // Internet access, and always lead to the text of the node's own release.
 //
+// A page is rendered with goldmark on request, so that no generated HTML can get out of date. The program
+// embeds all pages in docs, because the pages link to each other. The pages for developers add 1 % to the
+// program. The node also serves the example configuration, which the program contains anyway. The release
+// notes are not served, because an upgrade needs the notes of a newer release than the node's.
+//
+// The search of the manual reads the pages for each query, so it keeps no index in memory. It ignores words
+// such as "how" and "the", and compares the stems of the other words. Sections with more of the words come
+// first, and BM25F orders sections with equally many. It prefers rare words, phrases, headings, the first
+// cell of a table row, and the description of a page in the guide's list of pages. No list maps queries to
+// pages, so to make a page easier to find, put the word into a heading or into that description.
+//
 // This package is a shell.
 package manual
 

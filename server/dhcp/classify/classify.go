@@ -5,6 +5,12 @@
 // docs/operations/classes.md describes it for administrators. No other package uses the expression library
 // (CEL).
 //
+// Package dhcp4 uses the expressions through a port, and so stays pure.
+//
+// Imports produce thousands of tests for equal values and prefixes. An index evaluates each compared
+// expression once, and then only the tests that can be true. So an error elsewhere in a test that cannot be
+// true is not reported.
+//
 // This package is a codec.
 package classify
 

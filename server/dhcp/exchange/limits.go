@@ -12,6 +12,30 @@ import (
 	"port67/storage/config"
 )
 
+// The limits of a circuit, a relay agent and an interface count only messages that start an exchange, such as
+// DISCOVER and INFORM.
+//
+// A client's token bucket is specific to its circuit, so an attacker elsewhere cannot empty it.
+//
+// The limit of an interface counts only direct clients, because a flood through one relay agent would
+// otherwise block the other agents on that interface.
+//
+// Renewals above the client's rate are dropped. The node never repeats a stored ACK instead, because the same
+// lease time from a later moment could exceed the booking.
+//
+// The fullest bucket is evicted first, so an attacker's empty bucket stays. The limits come from the
+// configuration of the latest exchange, so the check needs no lock on the state.
+//
+// The default burst admits the 50,000 clients of a site that is powered on. A configured rate counts every
+// DISCOVER, because the operator may have set it to protect something behind the node.
+//
+// These alternatives are worse:
+//   - A default rate that counts every DISCOVER: a low rate delays a site while the processors are idle, and
+//     a high rate does not protect a small machine.
+//   - A rate that applies only while the queue is long: a flood that the node can just bear is served in
+//     full, and a site that is powered on is not.
+//   - Only the queue, without a rate: every message of a flood has to be parsed.
+
 // Limits enforces the configured rate limits (safety.md §8). It uses the configuration of the latest
 // decision, and the defaults before the first decision.
 type Limits struct {

@@ -6,6 +6,12 @@ import (
 	"port67/storage"
 )
 
+// A stall of the process causes a long queue and a handover, just as a storm does. The followers learn of the
+// handover late, so two nodes can each leave a client to the other. Therefore a node checks who is first
+// again before it drops a waiting message, and it drops nothing until it has left 1,024 messages to the
+// overloaded node. A limit in seconds would suit fast sites better, but nodes in a storm then bind a seventh
+// fewer clients.
+
 const (
 	// A node is overloaded for swampedFor after it has reported that its messages wait for swampedFrom.
 	swampedFrom, swampedFor = 100 * time.Millisecond, 1500 * time.Millisecond

@@ -14,6 +14,28 @@ import (
 	"port67/storage"
 )
 
+// A relay agent may send to only some nodes (few helper addresses, ECMP, anycast). Waiting for the other
+// nodes would delay all its clients permanently. So each node learns which other node does not receive which
+// path, and skips that node there:
+//
+//   - A node asks the other node, once per path, whether the current message has arrived there.
+//   - A node that keeps missing its turn, or whose connection has ended, is skipped too.
+//   - A skipped node gets its turn back when it answers a message that both nodes have received. Other
+//     answers prove nothing: under ECMP, all nodes answer clients of the same relay agent, but never the same
+//     messages.
+//
+// These alternatives are worse:
+//   - Learning per relay agent that "only this node receives it": it cannot describe an agent that sends to
+//     two of three nodes.
+//   - Learning only from missed turns: after each start and for each new relay agent, the first clients would
+//     wait half a second.
+//   - Replicating what was learned: it would not cover a new relay agent, and could be outdated after a
+//     restart.
+//
+// Limits: a node that hangs with an open connection delays two clients per path. When a skipped node returns,
+// one client per path gets two answers. A message that reaches the nodes more than 10 ms apart can get two
+// answers once.
+
 const (
 	// retryWindow is the time for which a client's message is remembered. If it got no answer, the same kind
 	// of message within this time is a retransmission.

@@ -7,6 +7,14 @@
 //	limit.go             the rate limits that can drop a message
 //	sendfault.go         the reasons why a reply does not leave the node
 //
+// A client gets the outcome no_open_pool if no pool is open to it, and "exhausted" if its open pools are
+// full, even if the pools of other classes are not. Only the second case is solved by more addresses, and the
+// first is often intended.
+//
+// If one of a client's pools is closed after a restore, the outcome is "recovering", because more addresses
+// would not help. Apply still refuses such a client as exhausted, so the answering node corrects the outcome
+// afterwards, and nodes of all releases reach the same state.
+//
 // This package is pure.
 package outcome
 

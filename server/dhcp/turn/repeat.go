@@ -6,6 +6,26 @@ import (
 	"port67/storage/lease"
 )
 
+// A client's own report of how long it has asked, in secs or as its elapsed time, does not prove that it has
+// asked in vain. iPXE begins with 4, GRUB sends its clock, and dhcpcd keeps counting while it has a lease. If
+// all nodes answered such a client, each would offer it another address. So a message calls in all nodes only
+// in these cases:
+//
+//   - The earlier message has the same type, no node has answered it, and the new message comes within a
+//     minute.
+//   - The earlier message has the same type and XID, and was answered. The new message comes 2 to 60 s later,
+//     or is the third one. It may come later if the client reports at least 3 s.
+//   - The earlier message has the same type and another XID, and no other type has followed. The client
+//     reports at least 3 s, and the earlier message is at most a minute older than the reported time.
+//   - The client has repeated a DISCOVER, the new message is the REQUEST with that XID, and the client
+//     reports at least 3 s.
+//
+// The rules include REQUESTs for one chosen node, because otherwise some clients on a link with 20 % packet
+// loss have no address after a minute. They are suspended while the first node is busy, because every node
+// would then propose the same lease at the moment of highest load.
+//
+// Limits: if no node has received a client's first message, one node answers the first retransmission.
+
 const (
 	// Patience is the time of trying from which a client has usually retransmitted (RFC 2131 §4.1).
 	Patience lease.Seconds = 3
@@ -18,8 +38,8 @@ const (
 	tryingSlack = time.Minute
 )
 
-// repeats reports whether the nodes have seen the client ask in vain (design/answering.md#repeats).
-// Unless remembers is set, it omits the repeats that Unanswered recognizes.
+// repeats reports whether the nodes have seen the client ask in vain. Unless remembers is set, it omits the
+// repeats that Unanswered recognizes.
 func (f *Facts) repeats(remembers bool) bool {
 	if f.Renews > 0 {
 		// Some clients keep their XID, or keep counting seconds, from one renewal to the next. A renewal is due

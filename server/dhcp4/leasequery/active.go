@@ -16,7 +16,7 @@ const (
 	// (RFC 7724 §5.3).
 	keepAliveSeconds = 60
 	// slack is the number of seconds by which a catch-up starts earlier than requested. It covers changes
-	// that the requester's previous node had not applied yet (design/leasequery.md#queries), and small clock
+	// that the requester's previous node had not applied yet (see the package comment), and small clock
 	// differences.
 	slack = 5
 	// LapsePage is the maximum number of leases that one call of Lapsed examines.

@@ -4,6 +4,17 @@
 //
 // Read parse.go, then encode.go. This file has the layout of the fixed header.
 //
+// # The boot file option
+//
+// Intel's PXE 2.1 and some UEFI firmware read option 67 up to a NUL and ignore its length. A NUL inside the
+// option violates RFC 2132 §2, and other clients include it in the name. A Pad option after option 67 serves
+// both groups. However, older clients of Zephyr, U-Boot and the Raspberry Pi 4 misparse everything after a
+// Pad.
+//
+// So option 67 is the last option except for option 82, and a Pad follows it. This departs from the client's
+// requested order (RFC 2132 §9.8). Option 66 needs no Pad, because firmware uses siaddr. Sending option 67
+// only on request, as Kea does, would break firmware that reads nothing else.
+//
 // This package is a codec.
 package wire4
 

@@ -142,8 +142,8 @@ func optionsLen(options []dhcp4.ReplyOption) int {
 
 // endsWithBootFile reports whether the boot file name is the last option and lacks a terminating NUL. A lot
 // of firmware ignores the length, reads up to a NUL, and requests a file name with trailing garbage. A Pad
-// option, which is 0, terminates the name for that firmware and is harmless to other clients
-// (design/dhcpv4.md#boot-file-option).
+// option, which is 0, terminates the name for that firmware and is harmless to other clients (see the package
+// comment).
 func endsWithBootFile(options []dhcp4.ReplyOption) bool {
 	i := len(options) - 1
 	for i >= 0 && options[i].Code == optRelayAgentInfo {

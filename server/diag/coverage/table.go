@@ -11,6 +11,46 @@
 //	condition.go      whether this node should have shared addresses
 //	formerrecords.go  the records that releases before 1.0.0 have stored
 //
+// # Who receives the messages
+//
+// A node notes the source of each message that a client sends to all servers. It does so before any decision,
+// because a follower decides about few of these messages.
+//
+// A node misses a relay agent if the agent's messages reach only other nodes while this node is running. The
+// duration of a fetch counts in favour of each node, so that a slow line raises no false alarm. If the node
+// was not running, the result is unproven, which raises no alarm: otherwise every rolling upgrade of a quiet
+// site would stop.
+//
+// A node without a leader may be cut off together with its room. So it counts as not running, and the
+// messages that it receives do not count against other nodes. That includes the 5 s before the node notices
+// the loss. A node compares the reports every 30 s, so a more recent miss can be unproven until the agent
+// forwards its next client.
+//
+// A sender counts as a relay agent for the forecast only after a client has completed a lease through it,
+// because scanners and monitoring checks often ask only one node. If a subnet has a server-identifier that no
+// node has, a node that has not received its relay agents is only unproven, because a load balancer keeps an
+// agent on one node until that node fails.
+//
+// The two routers of a VRRP pair forward the same messages, so it is enough if each reaches another node. Two
+// leaves of a stretched VLAN do not, even if a virtual machine moves between them. So agents count as one
+// only if they have forwarded the same exchange: the same client, transaction ID and kind of message, at the
+// same time. Each record has a sample of the last week's exchanges, which keeps a pair joined while one of
+// its nodes is down. Limit: a machine that moves between two retransmissions of one message joins its two
+// leaves for a while.
+//
+// All leaves of a fabric send the same DHCPv6 link address, so a DHCPv6 agent is identified by its link
+// address and its source address. A router that sends from several addresses still counts as one agent,
+// because it forwards the same exchanges from each. If a message passes through several agents, the nodes see
+// only the source address of the last agent. A node that knows 4,096 sources identifies further DHCPv6 agents
+// only by their link address, so that its report stays small. All leaves of such a VLAN then count as one
+// agent.
+//
+// Although a node notices that its firewall drops requests, doctor still reads the rules of nftables and
+// iptables. It names the rule and the command that repairs it, also before any client has asked.
+//
+// To move a service address, the leader exchanges its bucket. Addresses with the same last octet share a
+// bucket, so one of them stays if the bucket's owner is attached only to the others.
+//
 // This package is a shell.
 package coverage
 

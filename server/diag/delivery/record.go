@@ -8,6 +8,8 @@
 //
 // Times are Unix time in milliseconds.
 //
+// On a path that never pauses for a second, the followers get no turn to prove their replies.
+//
 // This package is a spine.
 package delivery
 

@@ -9,6 +9,21 @@
 //	query.go     searches
 //	encoding.go  the format of the file, and of replies to other nodes
 //
+// A message that is too long for its slot continues in others, because a message without some options could
+// get a different answer when it is explained. Clients with one message and no lease are in a list of their
+// own, so that a flood displaces at most a quarter of the other clients. A search parses all messages,
+// because an index would cost every message time and memory, and searches are rare in comparison.
+//
+// If two relay agents forward a start within one second, both copies stay, because they may show different
+// places. In a full table, the earlier messages that are kept for forecasts are forgotten before any client
+// with a running lease, so they do not reduce the number of clients.
+//
+// The file is replaced as a whole and without a sync, which would delay the syncs of the Raft log. A larger
+// file is written less often, so that the average stays below 32 KiB per second.
+//
+// A client needs 300 bytes of memory, and about 190 bytes in the file. A crash loses the messages of 10 s at
+// a small site, and of about five minutes with 50,000 clients.
+//
 // This package is a spine.
 package lastseen
 

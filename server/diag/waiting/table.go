@@ -1,6 +1,5 @@
-// Package waiting holds the devices that ask for an address and get no further
-// (design/results.md#waiting-devices). The status, the list of devices, the graph and the alarms all read
-// this table. No decision about an address does.
+// Package waiting holds the devices that ask for an address and get no further. The status, the list of
+// devices, the graph and the alarms all read this table. No decision about an address does.
 //
 //	record.go    what an exchange says about its client
 //	cause.go     the outcomes that are intended
@@ -9,6 +8,27 @@
 //	device.go    the devices of several nodes, and the severity of their cause
 //	unserved.go  the causes, each with an example
 //	paths.go     what the devices show about the replies of this node
+//
+// The table does not read secs, which some clients leave at 0 and check_dhcp sets to 65,280. A served client
+// does not excuse the others, because replies can be lost in a part of a VLAN.
+//
+// A device has its address if the state has a later lease for it, or if it is silent for 10 s after an ACK.
+// After a repeated REQUEST, that time is 30 to 70 s, because clients pause before they begin anew. A message
+// with another request list, vendor class or user class also ends the entry after an ACK, because it comes
+// from the next stage of a boot.
+//
+// Refused renewals alone are never critical, because a planned renumbering causes them too. Devices renew at
+// different times, and may pause for hours before they try again. So one renewal is enough if the state shows
+// that the subnet of its lease is gone.
+//
+// A missing prefix has an entry of its own, for which renewals count too: a router that has an address sends
+// no SOLICIT, and asks for its prefix only in each RENEW. Phones and hubs ask for a prefix in the same way on
+// links that delegate none. The state tells them from routers that have lost a prefix, because it keeps the
+// former lease.
+//
+// A node keeps 16,384 entries. A new device replaces a random entry with few tries, so a flood of forged
+// clients hides no device that already keeps asking. The table is not replicated, because forged messages
+// must not write to the log.
 //
 // This package is a spine.
 package waiting

@@ -8,6 +8,21 @@ import (
 	"time"
 )
 
+// An outdated node composes its answer after the wait, and stops waiting as soon as it is current. An
+// election that ends within 3 s delays nothing.
+//
+// The delay of 0.6 s is the middle of the range that works. These results are from dnsmasq 2.90, Unbound 1.17
+// and BIND 9.18 with three simulated servers, and a client that makes two attempts of 5 s:
+//
+//   - With 0.3 s, Unbound accepts the answers of one late server.
+//   - With 0.45 to 0.75 s, Unbound accepts no answer of one late server, and BIND one in 130 lookups. No
+//     lookup fails if all servers are late.
+//   - With 0.9 and 1 s, neither accepts the answers of one late server. But if all servers are late, Unbound
+//     fails one lookup, and BIND needs a median of 8 s.
+//
+// Silence or SERVFAIL would make all names fail without a quorum. An outdated node sets no secondary server
+// back, because its serial numbers are never higher than those of the majority.
+
 // An outdated node cannot know whether other nodes have a quorum. So it answers late: resolvers then prefer
 // the other nodes, and still get an answer if all nodes are outdated. TCP queries do not wait, because
 // resolvers wait for seconds on a connection before they try another server.

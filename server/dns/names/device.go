@@ -11,6 +11,9 @@ import (
 	"port67/storage/reservation"
 )
 
+// A reserved name is not copied into the lease, because a changed reservation would then take effect only at
+// the next renewal.
+
 // leaseAt returns the lease of an address, and whether there is one.
 type leaseAt func(netip.Addr) (lease.Lease, bool)
 

@@ -8,6 +8,18 @@ import (
 	"port67/storage/lease"
 )
 
+// A name leads to one network card in each protocol, even if several cards send the same DUID or client
+// identifier. Otherwise it would also lead to the dock that a laptop has left.
+//
+// Among the cards of one DUID, a subnet with a router takes precedence, because other networks cannot reach a
+// server's storage card. A card without an IPv4 lease is not passed over, because it may be a laptop's card
+// in an IPv6-only network.
+//
+// Reserved names and node names go to no other client, in forward and reverse zones.
+//
+// The index by name exists only while a domain is configured. If more than 1,024 bound leases have the same
+// name, the answer is not always the newest.
+
 // claim is a lease whose client wants a name.
 type claim struct {
 	name   string

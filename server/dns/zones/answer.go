@@ -6,6 +6,14 @@
 //	transfer.go  zone transfers to secondary servers
 //	notice.go    NOTIFY messages for secondary servers
 //
+// Queries are parsed with golang.org/x/net/dns/dnsmessage, which can skip the records and EDNS options that a
+// node does not need. Updates use github.com/miekg/dns, which signs them. That library is worse for queries,
+// because it parses a message only as a whole: one malformed EDNS option hides the EDNS record, and a
+// question that ends before its class is accepted.
+//
+// The leader composes a NOTIFY message only for the zones whose subnets have a new number, because it holds
+// the lock of the state meanwhile.
+//
 // This package is a codec.
 package zones
 

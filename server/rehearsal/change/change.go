@@ -1,6 +1,5 @@
 // Package change rehearses a change of the configuration. It plays the next renewal and the next start of
-// every known client on two forks of the state, one with each configuration, and compares the answers
-// (design/admin.md#rehearsing-a-change).
+// every known client on two forks of the state, one with each configuration, and compares the answers.
 //
 //	change.go            the inputs, the order in which clients are played, and the result
 //	client.go            the known clients, and the messages that stand for them
@@ -12,6 +11,61 @@
 //	risk.go              the leases that a change may end, and whose clients were not played
 //	unheard.go           the reserved hosts that no node has heard
 //	unshown.go           the changed values that no played message shows
+//
+// Both answers are played, because a comparison with the answer that the client really got would also show
+// everything else that has happened since. The node that is asked does the work, because the state and the
+// messages contain secrets that dhcpctl must not receive.
+//
+// Each IA of a DHCPv6 client is compared separately, because a router can keep its address and lose its
+// prefix. Renewals are committed on both forks, because in a nearly full pool a local renewal tells less than
+// the lease time.
+//
+// # The clients that are played
+//
+// A device without a lease or a reservation stops being a client seven days after its last message. Otherwise
+// a report would count every visitor that the nodes remember. The messages stay in the table, because they
+// still answer a search.
+//
+// Holders renew first. Then the holders that lose their address start over, followed by the clients that are
+// waiting for an address, and each keeps its offer. So the number of clients that a small pool leaves without
+// an address is right. Clients that are away ask last, and their offers are withdrawn, because a guest
+// network remembers many more clients than it has addresses. For a client without a lease, another free
+// address of the same subnet is not a difference.
+//
+// A client is not played if only its lease is known. If classes matter, it is not played from a RELEASE
+// either. An invented message lacks the options that classes test, so a forecast from it could be wrong in
+// both directions. The report counts these clients instead. Their leases are judged by the pools, the
+// reservations, and the classes "known" and "unknown".
+//
+// A reserved host that no node has heard is played with an invented start that requests the options that it
+// can get now. Counting such hosts as not checked would make every edit an alarm on a site with one machine
+// that is off.
+//
+// Firmware may not have booted since the nodes began to remember messages. So the two configurations are also
+// compared directly, for each subnet, pool and reservation, with one class at a time. If the edit replaces or
+// removes a boot setting or a value of a class, the report lists that value as not checked, unless a played
+// message shows the difference. If only the name or the test of the class changes, a played member of the
+// class is enough. Added values and the values of a new class do not count, unless the class gets another
+// boot setting or no address. Two edits are found only through remembered messages: another order of classes,
+// and a change of any other option that is set for all clients.
+//
+// # Saving work
+//
+// A fork shares the leases and the records with the frozen state, and copies only the parts that it changes.
+// The indexes of clients are maps, which cannot be shared, so a compact index is built once for both forks.
+//
+// A link is untouched if its subnets, its shared network and everything outside of all links are equal in
+// both configurations. Whole parts are compared, so a new key needs no rule. The clients of untouched links
+// are neither played nor counted, because finding the reserved hosts that no node has heard would take most
+// of the time. An edit also touches the links to which the same message can lead: through a relay agent, an
+// interface, an interface ID, a selection option or overlapping prefixes. A link is also touched if its
+// clients request DNS names in the domain of an edited link, unless only options or lease times differ.
+// Limits and a recovery connect all links.
+//
+// DHCPv4 holders with the same pool, the same classes and equivalent messages form a group, of which two
+// examples are played. The whole group is played if an example loses its address, or if the two notice
+// different values. Special cases, such as reserved clients, form no groups. A rule that derived the affected
+// clients from the edit would be a second implementation of inheritance.
 //
 // This package is a spine.
 package change

@@ -10,8 +10,7 @@ import (
 	"port67/storage/reservation"
 )
 
-// This file tells a preview which links, leases and records it need not read
-// (design/admin.md#rehearsing-a-change).
+// This file tells a preview which links, leases and records it need not read (see the package comment).
 
 // TouchedPrefixes returns the prefixes in which next may decide differently from old who can have an address.
 // They are ascending and disjoint. Every difference counts, except in the options and lease times of the site

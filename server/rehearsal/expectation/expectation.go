@@ -1,5 +1,5 @@
 // Package expectation reads, tests and writes files that say what clients must get and must never get. The
-// answers come from a rehearsal.Stage without leases (design/admin.md#expectations).
+// answers come from a rehearsal.Stage without leases.
 //
 //	expectation.go  the file, and its mistakes
 //	client.go       the description of a client
@@ -8,6 +8,25 @@
 //	traffic.go      remembers the clients of a capture
 //	write.go        condenses these clients to a file
 //	difference.go   adds the expectations that fail because of a reported difference
+//
+// A described client passes through the steps of dhcpctl explain. Nothing is held or granted, so no
+// expectation depends on another one, or on the order of the file. Clients have the words of "explain" and
+// values have the words of the configuration, so that operators learn no third language.
+//
+// A test that passes by accident is worse than no test. An empty server always chooses the same free address,
+// so a client without a reserved address also asks for an address of every pool, and for the addresses at the
+// edges of each expected range. For the same reason a client requests the options that are tested, and an
+// expectation about settings fails if no link answers the client. Differences have their own exit code, so
+// that a CI can tell a changed behavior from a broken file.
+//
+// Expectations that are written from a capture hold the old server's answers, not ours, because a copy of our
+// answers would approve every mistake of the import. A file with one expectation per client would not be
+// reviewed. So clients are grouped by their classes and their pool, under the imported and the rehearsed
+// configuration, and keys are removed from the description of one example as long as its classes and its
+// answer stay the same.
+//
+// A reported difference gets an expectation of its own with the full description, because a shorter
+// description may not show the difference, and the correction may test any key.
 //
 // This package is a spine.
 package expectation

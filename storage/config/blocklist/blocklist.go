@@ -1,5 +1,20 @@
-// Package blocklist writes and reads the classes that block one device each
-// (design/configuration.md#blocked-devices).
+// Package blocklist writes and reads the classes that block one device each.
+//
+// A block is a class with "ignore: on", so it needs no feature level, and it has the preview, history and
+// rollback of every change. The node writes the class (DraftDeviceBlock), and dhcpctl and the console only
+// apply the text.
+//
+// Each device has a class of its own. One list would reach the size limit of an expression at about 200
+// devices.
+//
+// The operator's reason for the block is a comment inside the expression. A YAML comment would be missing
+// from diffs, and would be lost whenever a program writes the text anew.
+//
+// The preview knows the form of a block. Otherwise every client without a remembered message would count as
+// possibly affected.
+//
+// The DUID is included because many relay agents do not report the hardware address of a DHCPv6 client. It is
+// left out if another card uses it, so that a block never hits a clone.
 //
 // This package is a codec.
 package blocklist

@@ -1,6 +1,16 @@
 // Package placeholder has the rules for the places in which a placeholder can stand: the addresses of an
 // option, and the commands of a script (design/boot.md#templates).
 //
+// A node never quotes a value, because a script may rely on its words. It refuses a value that could add a
+// command at the place of the placeholder. The rule depends on the language and on the quotes at that place,
+// because one list for all languages would refuse ordinary names, such as "db1 (rack 12)". If the language is
+// unknown, the node refuses the operators of a shell. A value can still add arguments, so an editor of labels
+// controls the kernel's command line if a script puts a label there. Options have a length and no syntax, so
+// they need no such rule.
+//
+// An address has no room for a placeholder, so the stored option has 0.110.111.100 or 100::6e6f:6465 in the
+// place of {{node}}. No server can have these addresses.
+//
 // This package is pure.
 package placeholder
 

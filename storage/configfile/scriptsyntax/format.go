@@ -1,5 +1,16 @@
 // Package scriptsyntax parses a boot script that is in XML, JSON or YAML (design/boot.md#templates).
 //
+// A library parses the filled-in script, because a list of forbidden characters would refuse values that give
+// a correct file. The node compares the result with the same script filled with plain values. If that script
+// is invalid too, the node has mistaken the format, and refuses nothing. The exception is a file that is
+// surely YAML, because parsers disagree about rare forms. There the node still compares the comments and the
+// punctuation. cloud-init's parser fails on some valid YAML, and a list of such values is never complete. So
+// in its files, a value outside quotes must have a form that is known to work.
+//
+// A line with tens of thousands of tabs or "<" can still take seconds, during which other checks wait, but
+// DHCP does not. The limits for YAML are checked when a file is read, and not in Apply, so a stored
+// configuration always opens.
+//
 // This package is pure.
 package scriptsyntax
 

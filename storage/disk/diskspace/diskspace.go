@@ -1,6 +1,10 @@
 // Package diskspace has the thresholds for the free space of a data folder (safety.md G4). Tight and Low
 // are the thresholds of the warnings, Scarce stops optional files, and only Exhausted stops new leases.
 //
+// New leases stop only when the log and the snapshots would not fit into the free space once more. Renewals
+// keep filling the log after that, and only a snapshot shortens it. A percentage alone would stop leases with
+// gigabytes free.
+//
 // This package is pure.
 package diskspace
 

@@ -1,5 +1,5 @@
 // Package redundancy forecasts what clients notice if nodes fail. The status, the checks, the metrics and the
-// commands that stop or remove a node all use it (design/rooms.md#the-forecast).
+// commands that stop or remove a node all use it.
 //
 // This package is pure.
 package redundancy

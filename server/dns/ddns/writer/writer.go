@@ -5,6 +5,18 @@
 // and again after the server has answered, so that a new leader continues where the previous one stopped.
 // leader.go selects the addresses to check, and keeps a queue for each zone.
 //
+// A name has one DHCID for IPv4 and IPv6, because otherwise each protocol would take the name from the other.
+//
+// A name that the forward zone refuses still gets its PTR record (RFC 4702 §4), because Windows machines
+// register their own address records. The PTR record gives the client no claim to the name: the forward
+// record stays noted as refused.
+//
+// One message contains up to 100 names, and a message that is refused or too long is split in half. Each
+// batch costs two log entries per zone, whatever its size.
+//
+// The leader compares the reservations outside the configuration with a copy whenever their revision changes.
+// A full scan after each change would take many seconds in a large cluster.
+//
 // This package is a shell.
 package writer
 
