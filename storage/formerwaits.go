@@ -10,7 +10,8 @@ import (
 )
 
 // This file holds what a recovery needs for clusters below feature.Ceilings. The rules that such a cluster
-// applies in its log must not change, although they can open an address too early.
+// applies in its log must not change, although they can open an address too early
+// (operations/upgrade-levels.md#until-you-finalize).
 
 // ceilingAsOf returns the longest times that a cluster at the given feature level can have granted under c.
 func ceilingAsOf(c config.Ceiling, level uint32) config.Ceiling {
