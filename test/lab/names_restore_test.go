@@ -28,7 +28,7 @@ func (c *crowd4) renew(ctx context.Context, n int) error {
 
 // A restore from a backup keeps all DNS names, including those of clients that arrived after the backup. If a
 // client does not renew, its name is removed together with its lease, provided that the lease is in the
-// backup. Otherwise the commands in the operator's guide remove the name.
+// backup. Otherwise the commands in docs/operations/recovery-details.md remove the name.
 func TestDNSUpdates_AfterARestore(t *testing.T) {
 	ctx := t.Context()
 	l := newLab(t, Options{Nodes: 1, Config: updateConfig + DefaultConfig, Log: t.Output()})
