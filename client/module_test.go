@@ -30,14 +30,14 @@ func TestModule(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	page, err := os.ReadFile("../docs/operations/go.md")
+	page, err := os.ReadFile("../docs/operations/programs.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	parts := regexp.MustCompile("(?s)\n```go\n(.*?)\n```\n.*?\n```sh\n(.*?\ngo build\n)```\n").
 		FindStringSubmatch(string(page))
 	if parts == nil {
-		t.Fatal("go.md has no program, or no commands that build it")
+		t.Fatal("programs.md has no program, or no commands that build it")
 	}
 	program, commands := parts[1], parts[2]
 	module := regexp.MustCompile(`-replace port67=(\S+?)/(\S+)@(\S+)`).FindStringSubmatch(commands)

@@ -13,7 +13,7 @@ import (
 )
 
 // These tests play three days of a site to the state machine, and compare it with a single server that keeps
-// an address exactly until its lease ends. operations/capacity.md and limits.md have the figures that they log.
+// an address exactly until its lease ends. performance.md and limits.md have the figures that they log.
 
 const (
 	dayMinute lease.Instant = 60

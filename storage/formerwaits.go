@@ -10,8 +10,12 @@ import (
 )
 
 // This file holds what a recovery needs for clusters below feature.Ceilings. The rules that such a cluster
-// applies in its log must not change, although they can open an address too early
-// (operations/upgrade-levels.md#until-you-finalize).
+// applies in its log must not change, although they can open an address too early after a take-over
+// (operations/upgrade.md#upgrading-from-an-older-release). That can happen if a pool has a shorter lease time
+// than its subnet, or a subnet lies in a prefix pool with a shorter time; if a reservation has bootp
+// settings, a lease.min above the maximum of a pool, or a prefix that covers a subnet; if keep-expiry is on
+// and BOOTP devices have reserved addresses; or if a change during the recovery lengthens the lease time of a
+// pool, enables BOOTP, widens a reserved prefix, or gives a one-device reservation to another class.
 
 // ceilingAsOf returns the longest times that a cluster at the given feature level can have granted under c.
 func ceilingAsOf(c config.Ceiling, level uint32) config.Ceiling {

@@ -30,7 +30,7 @@ headings, such as /etc/ethers, must have a column of hardware addresses.
 Columns are recognized by their headings, in any order. A new reservation needs an
 address or a subnet, and an identifier such as the hardware address, the client
 identifier or the DUID. If several columns fit, the table is refused until --column names
-them. docs/operations/reservations-details.md lists the headings and the fields.
+them. docs/operations/inventory.md lists the headings and the fields.
 
 A row updates the reservation of its device or, if there is none, the reservation of its
 address. A new reservation without an address gets a free address from its subnet. A row

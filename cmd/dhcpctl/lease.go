@@ -351,8 +351,9 @@ ADDRESS can also be a delegated prefix.
 Every node may answer within a booking, even without a quorum. So --force first releases
 the lease, and deletes it when every node has confirmed the release. The command is
 refused while a node is not responding, unless an administrator names that node with
---without-node. The device must then stay off until its booking ends, because the node may
-still give it the address. Subnets with without-quorum always need every node.`,
+--without-node. The device must then stay off until the time that the command prints,
+because the node may still give it the address. Subnets with without-quorum always need
+every node.`,
 		Example: "  dhcpctl lease delete 10.67.1.5\n  dhcpctl lease delete 10.67.1.5 --force",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

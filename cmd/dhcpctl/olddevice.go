@@ -56,7 +56,7 @@ func (o *oldDevice) flags(c *cobra.Command) {
 
 func withoutNodeFlag(f *pflag.FlagSet, names *[]string) {
 	f.StringSliceVar(names, "without-node", nil, "free the address without the node `NAME`, which is not "+
-		"responding; the old device must stay off until its booking ends; may be repeated")
+		"responding; the old device must stay off until the printed time; may be repeated")
 }
 
 // checkDeclaration asks for the confirmation that --without-node needs. A dry run finds the leases that the

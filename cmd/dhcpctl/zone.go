@@ -19,7 +19,7 @@ import (
 func zoneNoun(inv *invocation.Invocation) *cobra.Command {
 	return cli.Noun("zone", "Show and check DNS zones, and set the keys for their updates",
 		`Show and check the zones that the cluster updates on your DNS servers (ddns-zones in the
-configuration), and add the keys that sign the updates. docs/operations/zones.md
+configuration), and add the keys that sign the updates. docs/operations/names.md
 explains how to set up the zones.`,
 		zoneList(inv), zoneCheck(inv),
 		cli.Noun("key", "Show, add and delete keys for DNS servers",

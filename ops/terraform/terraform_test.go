@@ -17,7 +17,7 @@ import (
 
 // The example in the manual works unchanged, with its commands and a token.
 func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operations/terraform.md")
+	page, err := os.ReadFile("../../docs/operations/programs.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,13 +86,27 @@ func TestManual_SearchFindsThePage(t *testing.T) {
 	result := regexp.MustCompile(`<li><a href="/manual/([^"#]+)`)
 	for query, want := range map[string]string{
 		"add node":                 "operations/install.md",
-		"change lease time":        "operations/changes.md",
+		"change lease time":        "operations/leases.md",
 		"who had an ip":            "operations/history.md",
 		"how do I upgrade":         "operations/upgrade.md",
 		"how to migrate from kea?": "operations/migrate-kea.md",
-		"pool is full":             "operations/emergency.md",
+		"pool is full":             "operations/leases.md",
 		"Port67SlowDisk":           "alarms.md",
 		"prometh":                  "operations/monitoring.md",
+		"add a vlan":               "operations/changes.md",
+		"set dns server option":    "operations/changes.md",
+		"exclude addresses":        "operations/changes.md",
+		"static ip for a printer":  "operations/reservations.md",
+		"block a mac address":      "operations/classes.md",
+		"forgot password":          "operations/access.md",
+		"where are the logs":       "operations/monitoring.md",
+		"replace a dead node":      "operations/install.md",
+		"reboot a node":            "operations/upgrade.md",
+		"undo a change":            "operations/configuration.md",
+		"duplicate ip":             "operations/conflicts.md",
+		"rogue dhcp server":        "operations/conflicts.md",
+		"restore a backup":         "operations/backup.md",
+		"ip helper-address":        "operations/relays.md",
 	} {
 		_, body := n.ask(t, anybody, http.MethodGet, "/manual/search?q="+url.QueryEscape(query), "")
 		var pages []string

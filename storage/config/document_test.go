@@ -57,7 +57,7 @@ func settingsDocument() string {
 	section(&b, "Classes", "The expressions are explained in [classes.md](operations/classes.md).", k.Class)
 	section(&b, "Settings by class", "", k.ByClass)
 	section(&b, "Options by class", "In `options`, a value can be a mapping with these keys, or a list of such mappings.", k.Guarded)
-	section(&b, "Zones of DNS servers", "See [zones.md](operations/zones.md).", k.Zone)
+	section(&b, "Zones of DNS servers", "See [names.md](operations/names.md).", k.Zone)
 	section(&b, "Event receivers", "See [events.md](operations/events.md).", k.Receiver)
 	section(&b, "Reservation sources", "See [inventory.md](operations/inventory.md).", k.Source)
 	section(&b, "Relay agents", "", k.Relay)

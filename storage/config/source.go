@@ -160,7 +160,7 @@ var sourceKeys = []Entry[Source]{
 	},
 	{
 		Key: Key{Name: "columns", Since: feature.NamedColumns, Text: "What columns of the table mean, such as " +
-			"`address=host_ip`. See docs/operations/reservations-details.md. Default: the headings decide."},
+			"`address=host_ip`. See docs/operations/inventory.md. Default: the headings decide."},
 		field: list(namedColumns, func(s *Source) *[]string { return &s.Columns }),
 	},
 	{

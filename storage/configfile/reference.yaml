@@ -404,8 +404,8 @@ event-receivers:
 #   number or has no rows, only its additions are applied until a person accepts the rest. For labels that affect
 #   booting, see docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10. Allowed:
 #   from 0 to 1000000.
-# columns: What columns of the table mean, such as `address=host_ip`. See docs/operations/reservations-details.md.
-#   Default: the headings decide.
+# columns: What columns of the table mean, such as `address=host_ip`. See docs/operations/inventory.md. Default: the
+#   headings decide.
 # start-paused: Pause the source when it is added or gets another `url`, so that you can check its table before
 #   `dhcpctl source resume` puts the table in force. Default: off.
 reservation-sources:

@@ -161,10 +161,10 @@ func (l *Lab) followReadme(t *testing.T, all []doctest.Block) (machines []machin
 		m, err := l.machine(ctx, n)
 		must(err)
 		machines = append(machines, m)
-		own := strings.NewReplacer("n1", n.Name, "10.67.0.2", n.Addr).Replace(files[0][1])
+		own := strings.NewReplacer("n1", n.Name, "10.67.0.2", n.Addr).Replace(files[1][1])
 		must(os.MkdirAll(filepath.Join(m.root, "etc/port67"), 0o755))
 		must(os.WriteFile(filepath.Join(m.root, "etc/port67/node.yaml"), []byte(own), 0o600))
-		must(os.WriteFile(filepath.Join(m.root, "home/dhcp.yaml"), []byte(files[1][1]), 0o600))
+		must(os.WriteFile(filepath.Join(m.root, "home/dhcp.yaml"), []byte(files[0][1]), 0o600))
 		if i > 0 {
 			token = l.typed(t, machines[0], "dhcpctl cluster token")
 		}

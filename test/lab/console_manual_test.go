@@ -18,7 +18,7 @@ func TestManual(t *testing.T) {
 	manual := "https://" + forward(t, l.Node(1), l.Node(1).Addr+":6702") + "/manual/"
 	for i, c := range []struct{ query, page string }{
 		{"add node", "install.md"},
-		{"change lease time", "changes.md"},
+		{"change lease time", "leases.md"},
 		{"who had an ip", "history.md"},
 		{"how do I upgrade", "upgrade.md"},
 	} {

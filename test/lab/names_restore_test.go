@@ -28,7 +28,7 @@ func (c *crowd4) renew(ctx context.Context, n int) error {
 
 // A restore from a backup keeps all DNS names, including those of clients that arrived after the backup. If a
 // client does not renew, its name is removed together with its lease, provided that the lease is in the
-// backup. Otherwise the commands in docs/operations/recovery-details.md remove the name.
+// backup. Otherwise the commands in docs/operations/names.md remove the name.
 func TestDNSUpdates_AfterARestore(t *testing.T) {
 	ctx := t.Context()
 	l := newLab(t, Options{Nodes: 1, Config: updateConfig + DefaultConfig, Log: t.Output()})
@@ -94,7 +94,7 @@ func TestDNSUpdates_AfterARestore(t *testing.T) {
 		}
 		delete(c.names, n)
 	}
-	page := readFile(t, "../../docs/operations/recovery-details.md")
+	page := readFile(t, "../../docs/operations/names.md")
 	_, page, _ = strings.Cut(page, "## Names after a restore")
 	page, _, _ = strings.Cut(page, "\n## ")
 	want, _ := c.zones()

@@ -88,7 +88,7 @@ func (c *caller) bind(device string) string {
 
 // Two tenants, whose relay agents have the same address, use one IP address at the same time.
 func TestRecipe_OverlappingSubnets(t *testing.T) {
-	const page = "overlapping.md"
+	const page = "relays.md"
 	ctx := t.Context()
 	r := newBareRig(t, Options{Nodes: 2, Members: -1})
 	r.must(r.build(ctx))

@@ -18,7 +18,7 @@ import (
 // three other nodes, and distance lengthens their timeouts.
 const roomPause = 2 * time.Second
 
-// TestRooms measures the figures in docs/datacentre.md for a cluster of five nodes in three rooms. The first
+// TestRooms measures the figures in docs/performance.md for a cluster of five nodes in three rooms. The first
 // room has n1 and n4, the second has n2 and n5, and the third has n3.
 //
 //lab:alone
@@ -79,7 +79,7 @@ func (r *rig) roundTrip(from, to *Node) time.Duration {
 	return took[len(took)/2].Round(100 * time.Microsecond)
 }
 
-// TestDistance measures the figures in docs/datacentre.md for two rooms and a witness that are far apart, and
+// TestDistance measures the figures in performance.md for two rooms and a witness that are far apart, and
 // lose 1 % of the packets in each direction. The sample is the longest distance.
 func TestDistance(t *testing.T) {
 	trips, clients := []time.Duration{30, 80, 150}, 1200

@@ -66,7 +66,7 @@ func (t *translator) updatesOf(n *node) {
 			}
 		case "hooks-libraries":
 			for _, h := range t.objects(n, m.key) {
-				t.omit(h, noHook, "for Active Directory zones, see docs/operations/active-directory.md")
+				t.omit(h, noHook, "for Active Directory zones, see docs/operations/names.md")
 			}
 		case "user-context", "comment":
 			t.unknown(m.key, m.value)

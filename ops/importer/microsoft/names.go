@@ -19,7 +19,7 @@ const (
 
 const conflictMode = "ddns-conflict-resolution-mode"
 
-const howTo = "see docs/operations/active-directory.md"
+const howTo = "see docs/operations/names.md"
 
 // updates translates the DNS update settings of the server or a scope. The file does not name the servers to
 // update, so the DNS servers from option 6 are used, which usually have the zone.
@@ -41,7 +41,7 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 	flags, err := strconv.ParseUint(at.get("Value").text, 0, 32)
 	if err != nil {
 		t.SayFor(importer.ForOthers, at.Place, importer.Omitted,
-			"the value is not a number", "set ddns: see docs/operations/zones.md")
+			"the value is not a number", "set ddns: see docs/operations/names.md")
 		return
 	}
 	obj.Set("ddns-send-updates", importer.NewTruth(at.Place, flags&updatesOn != 0))

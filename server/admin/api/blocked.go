@@ -104,7 +104,7 @@ func (b Backend) withoutRemedy(a netip.Addr, command string, away []string) stri
 	if _, err := force.Without(EveryMember{Backend: b}, a, away); err != nil {
 		return ""
 	}
-	return ". If the old device stays off until its booking ends, an administrator can run " +
+	return ". If the old device stays off until its booking and grace period end, an administrator can run " +
 		command + " --without-node " + strings.Join(away, ",")
 }
 

@@ -53,7 +53,7 @@ func (d Deletion) Propose(ctx context.Context, c storage.Command) (storage.Resul
 		one.Subject = "lease " + lease.FormatUnit(c.Addr, c.Bits)
 		if len(d.without) > 0 {
 			one.Subject += " (without node " + strings.Join(d.without, ", ") +
-				"; the old device stays off until its booking ends)"
+				"; the old device stays off until its booking and grace period end)"
 		}
 	}
 	if caller := CallerOf(ctx); strings.HasPrefix(caller.Method, "ReservationService/") {

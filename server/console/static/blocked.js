@@ -69,7 +69,7 @@ function withoutNodes() {
     const names = nodes.filter((n) => !n.alive).map((n) => n.name);
     if (!names.length) return;
     const members = `${names.join(" and ")}, which ${names.length > 1 ? "are" : "is"} not responding`;
-    fill(place, may("ROLE_ADMINISTRATOR") ? checkBox("without_nodes", names.join(" "), `Free the address without ${members}. The old device stays off until its booking ends.`)
+    fill(place, may("ROLE_ADMINISTRATOR") ? checkBox("without_nodes", names.join(" "), `Free the address without ${members}. The old device stays off until its booking and grace period end.`)
       : el("p.warn", {}, `Only an administrator can free an address without ${members}.`));
   }, () => {}); // The refusal of the change also names these members.
   return place;

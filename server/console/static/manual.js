@@ -12,15 +12,15 @@ const topics = {
   reservations: "operations/reservations.md",
   blocked: "operations/classes.md#blocking-a-device",
   names: "operations/names.md",
-  explain: "operations/explain.md",
+  explain: "operations/diagnosis.md#explain-why-a-client-gets-this-answer",
   device: "operations/diagnosis.md#a-client-has-no-address",
-  subnets: "operations/links.md",
+  subnets: "operations/changes.md#adding-a-vlan-or-subnet",
   map: "operations/leases.md#status",
   events: "operations/events.md",
   history: "alarms.md#history",
   audit: "operations/access.md#audit-trail",
   configuration: "operations/configuration.md",
-  nodes: "operations/install.md#growing-shrinking-replacing",
+  nodes: "operations/install.md#adding-or-removing-a-node",
   accounts: "operations/access.md",
 };
 

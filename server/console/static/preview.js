@@ -87,7 +87,7 @@ function show({ title, request, diff, action, apply, note, lines, grave }, comme
   };
   return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200, value: comment }, "Comment"),
     undone(diff), warned, clients, lost, changes(diff), lines && [el("h2", {}, "In the text"), lines],
-    el("p", {}, manual("operations/configuration-details.md#the-report-of-config-diff", "How to read this preview"))), action, informed, grave, true);
+    el("p", {}, manual("operations/configuration.md#which-clients-would-notice", "How to read this preview"))), action, informed, grave, true);
 }
 
 /**

@@ -163,3 +163,20 @@ func hasMore(a, b *config.Reservation) bool {
 	names := b.Names()
 	return slices.ContainsFunc(a.Names(), func(name string) bool { return !slices.Contains(names, name) })
 }
+
+// In the rare cases, the rules of this file have these effects:
+//
+//   - A request that names only the reservation spares a client that is waiting to move to its own reserved
+//     address, and the IPv6 address of a client that has another address. If only one of a device's two
+//     addresses is blocked, the request is about that address.
+//   - A row never frees the lease of a client that the row matches. A row that takes its address from another
+//     reservation frees only the device of that reservation. If some row of the table replaces a card, the
+//     rows for unreserved addresses spare running clients.
+//   - A declaration continues in the other IP version if the same old card holds the address there. Unless
+//     the request replaces that card, it spares the IPv6 address while the card has another IPv4 address. A
+//     request that names an address also spares a client that the other reservation still matches.
+//   - If a reservation has an address and a prefix, the declaration is about the one that the request names
+//     or changes, and otherwise about the first that is blocked. It frees the other too if the same system
+//     holds it, or if the change takes its holder out of the reservation.
+//   - If several shorter prefixes are booked inside a reserved prefix, the declaration frees none of them,
+//     and the command names the deletion of the first.

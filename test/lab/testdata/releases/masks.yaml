@@ -49,6 +49,9 @@
   part: '(circuit|relay)-id:.+'
 
 # Alarms
+- why: An alarm links to the section of the manual that has its remedy, and the manual is part of each release.
+  path: '/page$'
+  part: '[\w/-]+\.md(#[\w-]+)?'
 - why: The advice for a full pool also names the size of a pool for network boot.
   path: '/(REMEDY|advice/\d+|outcome_advice)$'
   part: '(; a pool for network boot must hold [\w ]+)?\."?$'
