@@ -112,7 +112,8 @@ func (t *translator) reportPrefixPools() {
 // prefixes come from the scope prefix.
 func (t *translator) reportPrefixOfHosts(hosts []*scope, home, prefix *scope) {
 	prefixTimes := statementsIn(prefix.said(home), t.isTime)
-	homeValues := statementsIn(home.said(prefix), func(k *statement) bool { return setsOption(k) || t.isTime(k) })
+	isValue := func(k *statement) bool { return setsOption(k) || t.isTime(k) }
+	homeValues := statementsIn(home.said(prefix), isValue)
 	for _, h := range hosts {
 		own := &scope{own: h.said(home)}
 		omitUnlessOwn := func(list []*statement, why, todo string) {

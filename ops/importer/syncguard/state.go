@@ -42,7 +42,7 @@ type State struct {
 
 	LeftOut map[string]Standing `json:"left_out"` // by a text that identifies the host
 
-	// ValidTests identifies the tests of classes that have compiled, so that the next run compiles only new ones.
+	// ValidTests identifies the tests of classes that have compiled. The next run compiles only new ones.
 	ValidTests []byte `json:"valid_tests,omitempty"`
 
 	stored []byte // the text of the file; nil before the first run
