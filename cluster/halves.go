@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +47,7 @@ func (n *Node) abstain(ctx context.Context) error {
 	for voters := n.members.Voters(); len(voters) == 2 && voters[n.id]; voters = n.members.Voters() {
 		err := errNotLeader
 		if client, self := n.peers.client(n.Leader()); self == nil && n.Leader() != "" {
-			_, err = client.Abstain(ctx, &peerv1.AbstainRequest{})
+			_, err = client.Abstain(ctx, &peerv1.AbstainRequest{Process: n.process})
 			err = fromStatus(err)
 		}
 		if errors.Is(err, storage.ErrRefused) || !wallclock.Sleep(ctx, 20*time.Millisecond) {
@@ -76,11 +77,12 @@ func (n *Node) returnVote(ctx context.Context) {
 }
 
 // Abstain is part of peerv1.PeerServer.
-func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv1.AbstainReply, error) {
+func (s *service) Abstain(ctx context.Context, in *peerv1.AbstainRequest) (*peerv1.AbstainReply, error) {
 	n, id := s.n, callerOf(ctx)
 	process := n.health.Peer(id).Process
+	hasReported := process != "" && process == cmp.Or(in.GetProcess(), process)
 	switch voters := n.members.Voters(); {
-	case !n.leader.current().ready || process == "": // The caller repeats the call.
+	case !n.leader.current().ready || !hasReported: // The caller repeats the call.
 		return nil, toStatus(errNotLeader)
 	case len(voters) != 2 || !voters[id]:
 		return &peerv1.AbstainReply{}, nil

@@ -316,6 +316,27 @@ func TestLeave_ALateReportBringsNoVoteBack(t *testing.T) {
 	}
 }
 
+// A leader sends no reports, so the other node may know only the process that ran before its last restart.
+func TestLeave_TheFirstReportBringsNoVoteBack(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	leaving, staying := all[0], all[1]
+	eventually(t, "buckets", staying.Shares)
+	leaving.restarts.stopping.Store(true)
+	if err := leaving.drainForStop(patient(t)); err != nil {
+		t.Fatal(err)
+	}
+	report := health.Report{ID: leaving.id, Process: "earlier", Applied: leaving.replica.position().index}
+	staying.health.Report(report, time.Now())
+	if err := leaving.abstain(patient(t)); err != nil {
+		t.Fatal(err)
+	}
+	pass(10 * staying.timing.PromoteAfter)
+	if staying.members.Voters()[leaving.id] {
+		t.Error("the node that is about to stop has got its vote back")
+	}
+}
+
 // The second node stops before the first has waited for its vote.
 func TestLeave_TwoRestartsInQuickSuccession(t *testing.T) {
 	t.Parallel()

@@ -372,6 +372,7 @@ func (x *MeetReply) GetLastIndex() uint64 {
 
 type AbstainRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Process       string                 `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"` // of the caller, as in its reports; empty from release 1.1.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -404,6 +405,13 @@ func (x *AbstainRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use AbstainRequest.ProtoReflect.Descriptor instead.
 func (*AbstainRequest) Descriptor() ([]byte, []int) {
 	return file_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *AbstainRequest) GetProcess() string {
+	if x != nil {
+		return x.Process
+	}
+	return ""
 }
 
 type AbstainReply struct {
@@ -4797,8 +4805,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\rseconds_since\x18\x06 \x01(\x03R\fsecondsSince\x12\x16\n" +
 	"\x06unused\x18\a \x01(\bR\x06unused\x12\x1d\n" +
 	"\n" +
-	"last_index\x18\b \x01(\x04R\tlastIndex\"\x10\n" +
-	"\x0eAbstainRequest\"\x0e\n" +
+	"last_index\x18\b \x01(\x04R\tlastIndex\"*\n" +
+	"\x0eAbstainRequest\x12\x18\n" +
+	"\aprocess\x18\x01 \x01(\tR\aprocess\"\x0e\n" +
 	"\fAbstainReply\"\xb8\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
