@@ -73,7 +73,7 @@ func (s *Service) forecast(ctx context.Context, now *State, p *planned, resp *ad
 		}
 	}
 	for _, within := range change.TouchedPrefixes(now.Compiled, next, losers) {
-		s.addStranded(resp, s.leasesOf(ctx, p.devices, within), now, next, played)
+		s.addStranded(resp, s.leasesOf(ctx, played.Devices, within), now, next, played)
 	}
 	var listed []*adminv1.Lease
 	for _, stranded := range resp.GetStranded() {

@@ -58,6 +58,23 @@ func (d Devices) Has(client lease.Key, hardware string) bool {
 		d[blocklist.Identifier{IsDUID: true, Value: client.DUID()}]
 }
 
+// withDUIDs returns d with the DUIDs in the DHCPv6 messages of the devices. A DHCPv6 lease belongs to a DUID,
+// and may have been stored with another card, or with none.
+func (d Devices) withDUIDs(messages []Message) Devices {
+	if d == nil {
+		return nil
+	}
+	var parser lastseen.Parser
+	all := maps.Clone(d)
+	for _, m := range messages {
+		sender := parser.Details(m.Message)
+		if m.IsIPv6() && sender.Client != "" && d.Has(sender.Client, sender.Hardware) {
+			all[blocklist.Identifier{IsDUID: true, Value: sender.Client.DUID()}] = true
+		}
+	}
+	return all
+}
+
 // reserves reports whether a reservation may be for one of the devices.
 func (d Devices) reserves(r *config.Reservation) bool {
 	return d == nil ||

@@ -2,11 +2,15 @@ package change
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 
+	"port67/server/dhcp6/wire6"
+	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
+	"port67/storage/lease"
 	"port67/test/bulk"
 )
 
@@ -79,6 +83,37 @@ func TestRehearse_ABlockPlaysOnlyItsDevice(t *testing.T) {
 	}
 	if losses < 10 || played > known/4 {
 		t.Errorf("the blocks have cost %d addresses, and %d of %d clients were played", losses, played, known)
+	}
+}
+
+// A DHCPv6 lease belongs to a DUID, and may lack the card that later messages of its client show.
+func TestRehearse_ABlockedCardLosesTheLeasesOfItsDUID(t *testing.T) {
+	const request, renew, duid = "\x03", "\x05", "\x00\x02\x00\x00\xab\x11abcd"
+	s := newSite(t)
+	a := netip.MustParseAddr("2001:db8:67::1f")
+	options := wire6.AppendOption([]byte("xid"), 1, []byte(duid))
+	options = wire6.AppendOption(options, 2, s.node.View().ServerDUID())
+	address := wire6.AppendOption(nil, 5, append(a.AsSlice(), make([]byte, 8)...))
+	options = wire6.AppendOption(options, 3, append([]byte{3: 1, 11: 0}, address...))
+	m := s.node.FirstMessage(rehearsal.Client{Key: lease.AddressesKey(1, []byte(duid))}, a)
+	m.Payload = append([]byte(request), options...)
+	s.receive("six", &m)
+	m.Payload = append([]byte(renew), options...)
+	m.Ingress.Src = netip.MustParseAddrPort("[fe80::67:ff:fe00:4]:546")
+	s.receive("six", &m)
+
+	o, old := s.options(), s.node.View().Config().Config
+	o.Config = withBlock(*old, 4, false)
+	o.Devices = AffectedDevices(old, o.Config)
+	r, err := Rehearse(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := lostAddresses(r); !slices.Equal(got, []string{a.String()}) {
+		t.Errorf("lost addresses: got %v, want %s", got, a)
+	}
+	if !r.Devices.Has(lease.DUIDKey([]byte(duid)), "") {
+		t.Errorf("the devices of the result lack the DUID: %v", r.Devices)
 	}
 }
 

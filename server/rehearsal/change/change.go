@@ -62,6 +62,8 @@
 // clients request DNS names in the domain of an edited link, unless only options or lease times differ.
 // Limits and a recovery connect all links.
 //
+// A block is true only for its own device. So a change of nothing but blocks plays only those devices.
+//
 // DHCPv4 holders with the same pool, the same classes and equivalent messages form a group, of which two
 // examples are played. The whole group is played if an example loses its address, or if the two notice
 // different values. Special cases, such as reserved clients, form no groups. A rule that derived the affected
@@ -173,6 +175,8 @@ func Rehearse(o Options) (*Result, error) {
 	r := &run{Options: o, comparer: rehearsal.Comparer{Definitions: o.Config.Definitions()}}
 	r.result.Holders, r.result.Unrouted = map[netip.Addr]*rehearsal.Group{}, map[netip.Prefix]netip.Addr{}
 	r.losers = map[rehearsal.Lease]*device{}
+	r.Devices = o.Devices.withDUIDs(o.Messages)
+	r.result.Devices = r.Devices
 	if err := r.setStages(); err != nil {
 		return nil, err
 	}
@@ -542,8 +546,8 @@ func (r *run) describeGroups() {
 	}
 }
 
-// Result is the forecast. Each known client of Options.Devices outside of UntouchedLinks is counted once: in
-// the Tally, in Unserved, in NotPlayed or in Unheard.
+// Result is the forecast. Each known client of Devices outside of UntouchedLinks is counted once: in the
+// Tally, in Unserved, in NotPlayed or in Unheard.
 type Result struct {
 	rehearsal.Tally
 	// Unserved is the number of clients that get nothing under either configuration.
@@ -572,6 +576,8 @@ type Result struct {
 	Unrouted map[netip.Prefix]netip.Addr
 	// UntouchedLinks has the names of the links that the change cannot affect. Their clients are not played.
 	UntouchedLinks map[string]bool
+	// Devices is Options.Devices, with the DUIDs that the messages of these devices show.
+	Devices Devices
 
 	former  int  // devices that count although their leases have ended
 	skipped bool // UntouchedLinks have known clients
