@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
+	"sync"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
@@ -52,12 +53,26 @@ func (n reservationNames) of(l *lease.Lease) string {
 	return n.records.NameOfCard(l.CHAddr) // Most machines are reserved only for IPv4.
 }
 
-// mayMatch returns a function that is true for each lease whose name matches a search, and for few others.
-// Reading all reservations once is quicker than looking up the reservation of each lease.
+// lookUpsMax is the number of leases after which a search reads all reservations once, because that is then
+// quicker than looking up the reservation of each lease.
+const lookUpsMax = 2000
+
+// mayMatch returns a function that is true for each lease whose name matches a search. After lookUpsMax
+// calls, it is true for few other leases.
 func (n reservationNames) mayMatch(search *api.Search) func(*lease.Lease) bool {
 	if search.IsEmpty() || n.conf == nil {
 		return func(*lease.Lease) bool { return false }
 	}
+	calls := 0
+	narrowed := sync.OnceValue(func() func(*lease.Lease) bool { return n.onLinksWith(search) })
+	return func(l *lease.Lease) bool {
+		calls++
+		return calls <= lookUpsMax || narrowed()(l)
+	}
+}
+
+// onLinksWith returns a function that is true for the leases on the links whose reservations match a search.
+func (n reservationNames) onLinksWith(search *api.Search) func(*lease.Lease) bool {
 	matches := func(r config.Reservation) bool { return search.In(r.Hostname) }
 	everywhere := slices.ContainsFunc(n.conf.Config.Reservations, matches)
 	links := map[*config.Link]bool{}

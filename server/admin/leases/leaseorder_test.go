@@ -110,3 +110,23 @@ func TestListLeases_ReservationName(t *testing.T) {
 		}
 	}
 }
+
+// A long search stops looking up the reservation of each lease, and still finds the names.
+func TestListLeases_ReservationNameAmongMany(t *testing.T) {
+	conn := admintest.Connect(t, admintest.Crowd(t, 3000))
+	for _, r := range []*adminv1.Reservation{
+		{Address: "10.80.0.2", Hardware: []string{"0a:67:00:00:00:01"}, Name: "Front desk"},
+		{Address: "10.80.11.2", Hardware: []string{"0a:67:00:00:0b:01"}, Name: "Front door"},
+	} {
+		_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(admintest.Deadline(t),
+			&adminv1.CreateReservationRequest{Reservation: r})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, _ := sortedLeases(t, adminv1.NewLeaseServiceClient(conn),
+		&adminv1.ListLeasesRequest{Search: "front"}, (*adminv1.Lease).GetReservationName)
+	if want := []string{"Front desk", "Front door"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
