@@ -90,6 +90,8 @@ func TestManual_SearchFindsThePage(t *testing.T) {
 		"who had an ip":            "operations/history.md",
 		"how do I upgrade":         "operations/upgrade.md",
 		"how to migrate from kea?": "operations/migrate-kea.md",
+		"install first lease":      "operations/install.md",
+		"make pool bigger":         "operations/changes.md",
 		"pool is full":             "operations/leases.md",
 		"Port67SlowDisk":           "alarms.md",
 		"prometh":                  "operations/monitoring.md",
