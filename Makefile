@@ -11,6 +11,7 @@
 # make install    install the programs, the systemd unit and the documentation under PREFIX, by default /usr/local (root)
 # make lint       run golangci-lint, without changing files
 # make scripts    lint the JavaScript files and check their types; installs eslint and typescript from npm
+# make script-tests  run the tests of the console's JavaScript; needs Node.js 20 or later
 # make compat     check that client, proto/admin and the protocols are compatible with the last release
 # make alerts     check the Prometheus alert rules with promtool
 # make openapi    validate the OpenAPI file, and call a node from a client that is generated from the file
@@ -61,7 +62,7 @@ export GOFLAGS := $(shell PATH='$(PATH)' $(GO) env GOFLAGS 2>/dev/null) -trimpat
 export GOWORK = off
 export CGO_ENABLED = 0
 
-.PHONY: help demo run check test ci verify race race-build build install lint scripts compat alerts openapi format lab upgrades fuzz inputs corpora sim chaos bench \
+.PHONY: help demo run check test ci verify race race-build build install lint scripts script-tests compat alerts openapi format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance firmware recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
 	ci-parts vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
@@ -114,6 +115,9 @@ lint:
 
 scripts:
 	@.ci/scripts
+
+script-tests:
+	node --test server/console/test/*.test.js
 
 compat:
 	$(GO) run ./test/compat

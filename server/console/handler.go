@@ -66,7 +66,6 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux.HandleFunc("GET /reservationfields.js", reservationFields)
 	mux.HandleFunc("POST /session", s.begin)
 	mux.HandleFunc("DELETE /session", s.end)
-	mux.Handle("GET /live", live{adminv1.NewClusterServiceClient(api)})
 	mux.Handle("GET "+manual.Path, manual.Handler{
 		Pages:   docs.Manual,
 		Example: configfile.Reference(),

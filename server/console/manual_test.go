@@ -86,7 +86,8 @@ func TestManual_SearchFindsThePage(t *testing.T) {
 	result := regexp.MustCompile(`<li><a href="/manual/([^"#]+)`)
 	for query, want := range map[string]string{
 		"add node":                 "operations/install.md",
-		"change lease time":        "operations/leases.md",
+		"back up":                  "operations/backup.md",
+		"change lease time":        "operations/changes.md",
 		"who had an ip":            "operations/history.md",
 		"how do I upgrade":         "operations/upgrade.md",
 		"how to migrate from kea?": "operations/migrate-kea.md",

@@ -7,11 +7,16 @@ import (
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/proto/admin/v1/rest"
 )
+
+// marshal encodes messages as dhcpctl does: with the field names of the .proto files, and including fields
+// that have default values.
+var marshal = protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}
 
 // newREST returns the handler for /v1, which translates requests into calls on api. It writes the same JSON
 // as dhcpctl. Authorization is the only header that it forwards.

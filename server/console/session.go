@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -34,11 +35,18 @@ func (s session) begin(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, admin.LoginCookie(resp.GetToken(), 0))
 }
 
-// end logs out and deletes the cookie, even if the login has already expired.
+// end logs out and deletes the cookie, even if the login has already expired. If the cluster cannot revoke
+// the login, end answers 409, which a browser can tell from the error of a proxy.
 func (s session) end(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, admin.LoginCookie("", -1))
-	if r.Header.Get("Authorization") != "" {
-		_, _ = s.access.Logout(callOf(r), &adminv1.LogoutRequest{}) // An unknown token is already logged out.
+	if r.Header.Get("Authorization") == "" {
+		return
+	}
+	_, err := s.access.Logout(callOf(r), &adminv1.LogoutRequest{})
+	switch status.Code(err) {
+	case codes.OK, codes.Unauthenticated, codes.FailedPrecondition: // No login remains.
+	default:
+		refuse(w, status.Error(codes.Aborted, status.Convert(err).Message()))
 	}
 }
 

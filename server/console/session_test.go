@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"bufio"
 	"net/http"
 	"net/http/cookiejar"
 	"strings"
@@ -143,21 +142,5 @@ func TestPages_ExampleOfAConfiguration(t *testing.T) {
 	text, _, found := strings.Cut(text, "`")
 	if conf, err := admintest.Parse(text); !found || err != nil || len(conf.Subnets) != 1 {
 		t.Errorf("%v, want a configuration with one subnet in\n%s", err, text)
-	}
-}
-
-func TestLive(t *testing.T) {
-	n := serve(t)
-	if code, text := n.ask(t, n.client(t, ""), "GET", "/live", ""); code != http.StatusUnauthorized {
-		t.Errorf("unauthenticated request: got %d %s, want 401", code, text)
-	}
-	resp, err := n.client(t, "ada").Get(n.url + "/live")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	line, err := bufio.NewReader(resp.Body).ReadString('\n')
-	if err != nil || !strings.HasPrefix(line, "data: {") || !strings.Contains(line, `"quorum_margin"`) {
-		t.Errorf("got %q, %v, want the status", line, err)
 	}
 }

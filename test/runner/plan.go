@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,11 +21,23 @@ func (s *suite) test(ctx context.Context) {
 		return
 	}
 	if !testenv.IsRoot() {
-		s.play(ctx, s.quickUnit())
+		s.play(ctx, s.quickUnit(), scriptTestsIfPossible())
 		return
 	}
 	host := unchanged(watched(), "sudo make test")
-	s.play(ctx, s.quickUnit(), host)
+	s.play(ctx, s.quickUnit(), scriptTestsIfPossible(), host)
+}
+
+// scriptTestsIfPossible runs the tests of the console's JavaScript, and skips them if Node.js is missing.
+func scriptTestsIfPossible() part {
+	const name = "script-tests"
+	if _, err := exec.LookPath("node"); err == nil {
+		return target(name)
+	}
+	return part{name, func(context.Context, io.Writer) []result {
+		const why = "the tests of the console need Node.js 20 or later: install it; make ci requires them"
+		return []result{{name: name, status: skipped, output: why}}
+	}}
 }
 
 // ci runs make ci, which checks every change together with make test. Nothing computes next to the tests that
@@ -64,11 +77,11 @@ func (s *suite) ciTests() []part {
 	return []part{bulkUnit(), race(true), {"lab", lab.run}}
 }
 
-// staticChecks returns the linters, the type checks, the compatibility check, and the tests of the alerts and
-// of the OpenAPI file.
+// staticChecks returns the linters, the type checks, the compatibility check, and the tests of the console's
+// JavaScript, of the alerts and of the OpenAPI file.
 func staticChecks() []part {
-	return []part{target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts"),
-		target("openapi")}
+	return []part{target("formatted"), target("lint"), target("scripts"), target("script-tests"),
+		target("compat"), target("alerts"), target("openapi")}
 }
 
 // verify runs make verify, and records the results. The packages are checked in every run, because a later

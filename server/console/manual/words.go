@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -17,6 +18,9 @@ const (
 		"we what when where which why with"
 )
 
+// backUp matches the verb for which the manual has the noun "backup".
+var backUp = regexp.MustCompile(`\bback(?:s|ed|ing)?[ -]+up\b`)
+
 // word is a word of a query, in lower case.
 type word struct {
 	typed string
@@ -28,7 +32,7 @@ type span struct{ from, to int }
 
 // wordsOf splits a query into words. It omits fillers, unless the query has no other words.
 func wordsOf(query string) (words []word) {
-	all := strings.Fields(lower(strings.ToValidUTF8(query, " ")))
+	all := strings.Fields(backUp.ReplaceAllString(lower(strings.ToValidUTF8(query, " ")), "backup"))
 	var telling []string
 	for _, typed := range all {
 		typed = strings.Trim(typed, "?!,;:\"'`()")

@@ -1,62 +1,92 @@
 // The accounts page for administrators, and the dialog in which users change their own password.
-import { all, may, me, patch, post, query, remove } from "./api.js";
-import { ask, el, field, fill, listed, person, when, word } from "./dom.js";
+import { all, hasStatus, isBelow, may, me, query, wrong } from "./api.js";
+import { ask } from "./dialog.js";
+import { el, field, listed, word } from "./dom.js";
 import { menu } from "./menu.js";
 import { table } from "./table.js";
+import { addToken, isOwn, tokenTable } from "./tokens.js";
+import { view } from "./view.js";
 
-const roles = [["VIEWER", "can view everything except accounts"], ["OPERATOR", "can also change leases and nodes"],
-  ["EDITOR", "can also change the configuration and reservations"], ["ADMINISTRATOR", "can do everything"]];
+/** @typedef {import("./api.js").Message} Account */
 
-export async function accounts(place) {
+const roles = {
+  ROLE_VIEWER: "can view everything except accounts",
+  ROLE_OPERATOR: "can also change leases and nodes",
+  ROLE_EDITOR: "can also change the configuration and reservations",
+  ROLE_ADMINISTRATOR: "can do everything",
+};
+
+/** @type {import("./links.js").Page} */
+export function accounts(place, _, __, left) {
   if (!may("ROLE_ADMINISTRATOR", true)) {
-    const mine = may("ROLE_ADMINISTRATOR") ? `Your account is restricted to ${me.subnets.join(", ")}` : `Your role is ${word(me.role, "ROLE_")}`;
-    place.append(el("p", {}, `${mine}. To manage accounts and tokens, you need the administrator role without a restriction to subnets.`));
+    const mine = may("ROLE_ADMINISTRATOR") ? `Your account is restricted to ${me.subnets.join(", ")}`
+      : `Your role is ${word(me.role, "ROLE_")}`;
+    place.append(el("p", {}, `${mine}. To manage accounts and tokens, you need the administrator role ` +
+      "without a restriction to subnets."));
     return;
   }
-  const list = el("div", {});
-  const tokenList = el("div", {});
-  const show = async () => {
-    const [known, tokens] = await Promise.all([all("/v1/accounts", "accounts"), all("/v1/tokens", "api_tokens", { logins: true })]);
-    fill(tokenList, tokenTable(tokens, show));
-    fill(list, table("Accounts", ["Name", "Role", "Subnets", ""], known.map((a) => [
-      a.name, [word(a.role, "ROLE_"), a.disabled && el("span.bad", {}, " disabled"), !a.has_password && el("span.faint", {}, " no password")],
-      a.subnets.join(", ") || "all", menu(a.name, () => [["Change", change], ["Set password", password], ["Delete", end, true]].map(([title, act, grave]) => [title, () => act(a, show), grave])),
-    ]), "There are no accounts yet. Access is only possible with a certificate, or as root on a node.", { noun: "account" }));
-  };
-  place.append(el("div.row.end", {}, el("button.main", { onclick: () => add(show) }, "New account…")), list, el("h2", {}, "Tokens and logins"), tokenList);
-  await show();
+  const body = el("div", {});
+  place.append(el("div.row.end", {}, el("button.main", { onclick: add }, "New account…")), body);
+  const load = (/** @type {AbortSignal} */ signal) => Promise.all([
+    all("/v1/accounts", "accounts", {}, signal),
+    all("/v1/tokens", "api_tokens", { logins: true }, signal),
+  ]);
+  view(body, left, load, ([known, tokens]) => [
+    table("Accounts", ["Name", "Role", "Subnets", ""], known.map(cellsOf),
+      "There are no accounts yet. Access is only possible with a certificate, or as root on a node.",
+      { noun: "account" }),
+    el("div.heading", {}, el("h2", {}, "Tokens and logins"),
+      known.length > 0 && el("button", { onclick: () => addToken(known) }, "New token…")),
+    tokenTable(tokens),
+  ]);
+}
+
+/** @param {Account} a */
+const cellsOf = (a) => [
+  a.name,
+  [word(a.role, "ROLE_"), a.disabled && el("span.bad", {}, " disabled"),
+    !a.has_password && el("span.faint", {}, " no password")],
+  a.subnets.join(", ") || "all",
+  menu(a.name, () => [
+    ["Change", () => change(a)],
+    ["Set password", () => setPassword(a)],
+    ["Delete", () => end(a), true],
+  ]),
+];
+
+/** @type {(name: string, title: string, more?: object) => HTMLElement} */
+const passwordField = (name, title, more) =>
+  field(name, { type: "password", required: true, minlength: 10, autocomplete: "new-password", ...more }, title);
+
+/** @param {Account} a */
+const rights = (a) => [
+  el("label", {}, "Role", el("select", { name: "role" }, Object.entries(roles).map(([value, what]) =>
+    el("option", { value, selected: a.role === value }, `${word(value, "ROLE_")}: ${what}`)))),
+  field("subnets", { value: a.subnets?.join(", "), placeholder: "all" }, "Restrict changes to these subnets"),
+];
+
+/** @param {Record<string, string>} values */
+const rightsOf = ({ role, subnets }) => ({ role, subnets: listed(subnets) });
+
+/** @param {Account} a */
+const at = (a) => "/v1/accounts/" + encodeURIComponent(a.name);
+
+/** @type {(a: Account, effect: string) => HTMLElement | false} */
+const ownWarning = (a, effect) => isOwn(a.name) && el("p.warn", {}, `This is your own account. ${effect}`);
+
+function add() {
+  const optional = { required: false, placeholder: "none: only for tokens and single sign-on" };
+  const fields = el("div.list", {}, field("name", { required: true }, "Name"),
+    passwordField("password", "Password", optional), rights({}));
+  return ask("New account", fields, "Create", async ({ name, password, ...values }, send) => {
+    await send.post("/v1/accounts", { account: { name, ...rightsOf(values) }, password: password || undefined });
+    return `The account ${name} was created.` + (password ? "" : " A program needs a token for it.");
+  });
 }
 
 /**
- * tokenTable lists tokens, client certificates and logins. It calls again after one was revoked.
- * @type {(tokens: Record<string, any>[], again: () => void) => HTMLElement}
- */
-const tokenTable = (tokens, again) => table("Tokens and logins", ["ID", "Account", "For", "Role", "-Created", "Expires", ""], tokens.map((t) => [
-  el("span.mono", {}, t.id), t.account, t.login ? el("span", {}, t.name ? "login of " : "login", person(t.name)) : t.name, word(t.role, "ROLE_"),
-  el("span.tight", {}, when(t.create_time)), el("span.tight", {}, when(t.expire_time)), menu(`token ${t.id}`, () => [["Revoke", () => revoke(t, again), true]]),
-]), "There are no tokens or logins.", { noun: "token" });
-
-/** @type {(token: Record<string, any>, again: () => void) => Promise<unknown>} */
-const revoke = async (t, again) => await ask(`Revoke the ${t.login ? "login" : "token"} ${t.id} of ${t.account}?`,
-  el("p", {}, t.login ? "Its user must log in again." : "Programs that use it are refused at once. This cannot be undone."),
-  "Revoke", () => remove("/v1/tokens/" + t.id), true) && again();
-
-const passwordField = (name, title, more = {}) =>
-  field(name, { type: "password", required: true, minlength: 10, autocomplete: "new-password", ...more }, title);
-const rights = (a) => [
-  el("label", {}, "Role", el("select", { name: "role" }, roles.map(([role, what]) =>
-    el("option", { value: "ROLE_" + role, selected: a.role === "ROLE_" + role }, `${role.toLowerCase()}: ${what}`)))),
-  field("subnets", { value: a.subnets?.join(", "), placeholder: "all" }, "Restrict changes to these subnets"),
-];
-const rightsOf = ({ role, subnets }) => ({ role, subnets: listed(subnets) });
-const at = (a) => "/v1/accounts/" + encodeURIComponent(a.name);
-
-const add = async (again) => await ask("New account", el("div.list", {}, field("name", { required: true }, "Name"), passwordField("password", "Password"), rights({})),
-  "Create", ({ name, password: secret, ...values }) => post("/v1/accounts", { account: { name, ...rightsOf(values) }, password: secret })) && again();
-
-/**
  * shown has the fields that the form can change, each with a function that returns its value as text.
- * @type {Record<string, (account: Record<string, any>) => string>}
+ * @type {Record<string, (account: Account) => string>}
  */
 const shown = {
   role: (a) => word(a.role, "ROLE_"),
@@ -65,43 +95,72 @@ const shown = {
 };
 
 /**
- * change sends only the fields that the user has changed. If somebody else has changed one of them meanwhile, the user must confirm once more.
- * @type {(account: Record<string, any>, again: () => void) => Promise<void>}
+ * change sends only the fields that the user has changed. If somebody else has changed one of them
+ * meanwhile, the user must confirm once more.
+ * @param {Account} a
  */
-async function change(a, again) {
-  let seen = a;
-  await ask(`Change the account ${a.name}`, el("div.list", {}, rights(a),
-    el("label", {}, el("input.check", { type: "checkbox", name: "disabled", checked: a.disabled }), "Disabled: nobody can log in with this account")),
-  "Change", async ({ disabled, ...values }) => {
-    const wanted = { ...rightsOf(values), disabled: Boolean(disabled) };
+function change(a) {
+  const seen = { ...a };
+  const box = el("input.check", { type: "checkbox", name: "disabled", checked: a.disabled });
+  const fields = el("div.list", {},
+    ownWarning(a, "If you lower, restrict or disable it, only another administrator can undo that."),
+    rights(a), el("label", {}, box, "Disabled: nobody can log in with this account"));
+  return ask(`Change the account ${a.name}`, fields, "Change", async (values, send) => {
+    /** @type {Account} */
+    const wanted = { ...rightsOf(values), disabled: Boolean(values.disabled) };
     const names = Object.keys(shown).filter((name) => shown[name](wanted) !== shown[name](a));
-    if (!names.length) return null;
-    const now = (await all("/v1/accounts", "accounts")).find((other) => other.name === a.name);
+    if (!names.length) return "Nothing was changed.";
+    const now = (await all("/v1/accounts", "accounts", {}, send.signal)).find((other) => other.name === a.name);
     if (!now) throw new Error(`Somebody else has deleted the account ${a.name}.`);
-    const clashes = names.filter((name) => ![seen, wanted].some((known) => shown[name](known) === shown[name](now)));
-    const said = clashes.map((name) => `${name} from ${shown[name](seen)} to ${shown[name](now)}`);
+    const clashes = names.filter((name) => [seen, wanted].every((x) => shown[name](x) !== shown[name](now)));
     if (clashes.length) {
-      seen = { ...seen, ...Object.fromEntries(clashes.map((name) => [name, now[name]])) };
-      throw new Error(`Somebody else has changed ${said.join(", and ")}. Nothing was saved. Press Change again to overwrite that change.`);
+      const said = clashes.map((name) => `${name} from ${shown[name](seen)} to ${shown[name](now)}`);
+      for (const name of clashes) seen[name] = now[name];
+      throw new Error(`Somebody else has changed ${said.join(", and ")}. Nothing was saved. ` +
+        "Press Change again to overwrite that change.");
     }
-    return patch(at(a) + query({ expected_revision: now.revision }), Object.fromEntries(names.map((name) => [name, wanted[name]])));
+    const body = Object.fromEntries(names.map((name) => [name, wanted[name]]));
+    await send.patch(at(a) + query({ expected_revision: now.revision }), body);
+    const raised = names.includes("role") && isBelow(now.role, wanted.role);
+    return `The account ${a.name} was changed.` +
+      (raised ? " Tell its users to log in again: logins and tokens keep the role that they began with." : "");
   });
-  again(); // Also after a cancelled form, which may have shown that the list is outdated.
 }
 
-const password = async (a, again) => await ask(`New password for ${a.name}`, [passwordField("password", "New password"),
-  el("p.faint", {}, "This logs the account out everywhere.")],
-"Set", ({ password: secret }) => post("/v1/password", { name: a.name, password: secret })) && again();
+/** @param {Account} a */
+function setPassword(a) {
+  const content = [passwordField("password", "New password"),
+    el("p.faint", {}, "This logs the account out everywhere."), ownWarning(a, "You must log in again.")];
+  return ask(`New password for ${a.name}`, content, "Set", async ({ password }, send) => {
+    await send.post("/v1/password", { name: a.name, password });
+    return `The password of ${a.name} was set.`;
+  });
+}
 
-const end = async (a, again) => await ask(`Delete the account ${a.name}?`, [
-  el("p", {}, "Its logins, tokens and certificates are revoked at once."),
-], "Delete", () => remove(at(a)), true) && again();
+/** @param {Account} a */
+function end(a) {
+  const content = [el("p", {}, "Its logins, tokens and certificates are revoked at once."),
+    ownWarning(a, "You will lose your access.")];
+  return ask(`Delete the account ${a.name}?`, content, "Delete", async (_, send) => {
+    await send.remove(at(a));
+    return `The account ${a.name} was deleted.`;
+  }, true);
+}
 
 /** ownPassword changes the current user's password. The user then has to log in again. */
-export const ownPassword = (again) => ask("Change your password", el("div.list", {},
-  !may("ROLE_ADMINISTRATOR", true) && passwordField("current", "Current password", { minlength: 1, autocomplete: "current-password" }),
-  passwordField("password", "New password"), el("p.faint", {}, "Afterwards you must log in again, here and on other devices.")),
-"Change", async ({ current, password: secret }) => {
-  await post("/v1/password", { current_password: current, password: secret });
-  again();
-});
+export function ownPassword() {
+  const fields = el("div.list", {},
+    !may("ROLE_ADMINISTRATOR", true) &&
+      passwordField("current", "Current password", { minlength: 1, autocomplete: "current-password" }),
+    passwordField("password", "New password"),
+    el("p.faint", {}, "Afterwards you must log in again, here and on other devices."));
+  return ask("Change your password", fields, "Change", async ({ current, password }, send) => {
+    try {
+      await send.post("/v1/password", { current_password: current, password });
+    } catch (e) {
+      const mistyped = hasStatus(e, 401) && e.message.includes("password is wrong");
+      throw mistyped ? wrong("current", "This is not your current password. Nothing was changed.") : e;
+    }
+    return "Your password was changed. Log in with the new password.";
+  });
+}

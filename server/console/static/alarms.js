@@ -1,8 +1,11 @@
 // The list of active alarms, with the most urgent first.
-import { get, may, post } from "./api.js";
+import { cluster, get, may } from "./api.js";
 import { capitalised, newSubnet } from "./doctor.js";
-import { ask, el, field, fill, many, span, when, word, write } from "./dom.js";
+import { el, fill, many, span, word, write } from "./dom.js";
 import { deviceOf, devicesOf, pageOfSubnet } from "./links.js";
+import { askToMute, askToUnmute, idleMutes } from "./mutes.js";
+import { keep } from "./refresh.js";
+import { when } from "./times.js";
 
 /**
  * @typedef {object} Alarm
@@ -25,14 +28,13 @@ import { deviceOf, devicesOf, pageOfSubnet } from "./links.js";
  * @property {string} [suggested_prefix]
  * @property {string} [page]
  * @property {string} [cause]
- * @property {{subject: string, end_time: string, reason: string, author: string} | null} [mute]
+ * @property {import("./mutes.js").Mute | null} [mute]
  */
 
 /** @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean, arbiter?: {remedy?: string}}} Status */
 
 const shownMax = 5; // rows before the fold
-const pause = 700; // ms between an answer and the next request
-const freshFor = 4000; // ms for which an answer counts as evidence
+const every = 700; // ms between an answer and the next request
 
 /** @type {Record<string, string>} */
 const symbols = { critical: "◆", warning: "▲", notice: "●", muted: "○" };
@@ -42,8 +44,9 @@ const symbols = { critical: "◆", warning: "▲", notice: "●", muted: "○" }
  * @param {HTMLElement} place
  * @param {AbortSignal} left
  * @param {(alarms: Alarm[]) => Alarm[]} [choose] receives each list, and returns the alarms to show
+ * @param {boolean} [onlyAlarms] omits the mutes whose alarms are not active
  */
-export function alarmList(place, left, choose = (all) => all) {
+export function alarmList(place, left, choose = (all) => all, onlyAlarms = false) {
   const state = el("p.alarm-state.faint", { role: "status" }, "Asking for alarms…");
   const list = el("ul.alarm-list", { "aria-label": "Alarms" });
   const news = el("p.unseen", { role: "status" }); // Screen readers get only new alarms, and never an age.
@@ -51,17 +54,14 @@ export function alarmList(place, left, choose = (all) => all) {
     unfolded = !unfolded;
     draw();
   } });
-  fill(place, state, list, more, news);
+  const mutes = el("div", {});
+  fill(place, state, list, more, mutes, news);
 
   /** @type {Map<string, ReturnType<typeof alarmRow>>} */
   const rows = new Map();
   /** @type {Alarm[]} */
   let alarms = [];
-  /** @type {Status} */
-  let status = {};
   let unfolded = false;
-  let fresh = false;
-  let waited = false; // The first request has been answered, or is overdue.
 
   function draw() {
     const all = alarms;
@@ -77,42 +77,25 @@ export function alarmList(place, left, choose = (all) => all) {
     all.forEach((a, at) => {
       const row = rows.get(keyOf(a)) ?? alarmRow();
       rows.set(keyOf(a), row);
-      row.show(a, status);
+      row.show(a, cluster.status ?? {});
       row.item.hidden = at >= shownMax && !unfolded && !row.item.contains(focused);
       if (list.children[at] !== row.item) list.insertBefore(row.item, list.children[at] ?? null);
     });
     list.hidden = all.length === 0;
-    list.classList.toggle("stale", !fresh);
     more.hidden = all.length <= shownMax;
     more.setAttribute("aria-expanded", String(unfolded));
     write(more, unfolded ? "Show fewer alarms" : `Show ${many(all.length - shownMax, "more alarm")}`);
-    if (waited) {
-      state.className = "alarm-state " + (fresh ? "good" : "warn");
-      write(state, fresh ? (all.length ? "" : "✓ No alarms") : `This node is not responding, so ${all.length ? "these alarms may be out of date" : "the alarms are unknown"}.`);
-    }
+    state.className = "alarm-state good";
+    write(state, all.length ? "" : "✓ No alarms");
     if (hadFocus && document.activeElement !== focused) restoreFocus(place, focused);
   }
 
-  let timer = 0;
-  const expectAnswer = () => {
-    clearTimeout(timer);
-    timer = setTimeout(() => {
-      [fresh, waited] = [false, true];
-      draw();
-    }, freshFor);
-  };
-  left.addEventListener("abort", () => clearTimeout(timer));
-  addEventListener("cluster", (event) => {
-    status = /** @type {CustomEvent<Status>} */ (event).detail;
+  keep(place, left, (signal) => get("/v1/alarms", {}, signal), (answer) => {
+    const idle = el("div", {}, !onlyAlarms && idleMutes(answer.mutes, answer.alarms));
+    if (idle.textContent !== mutes.textContent) fill(mutes, [...idle.childNodes]);
+    alarms = choose(answer.alarms);
     draw();
-  }, { signal: left });
-  expectAnswer();
-  poll(left, (answer) => {
-    if (answer) dispatchEvent(new CustomEvent("alarms", { detail: answer })); // The top bar must agree with this list.
-    [alarms, fresh, waited] = [answer ? choose(answer) : alarms, Boolean(answer), true];
-    expectAnswer();
-    draw();
-  });
+  }, { every });
 }
 
 /**
@@ -120,21 +103,6 @@ export function alarmList(place, left, choose = (all) => all) {
  * @param {Alarm[]} alarms
  */
 export const criticalOf = (alarms) => alarms.filter((a) => severityOf(a) === "critical").length;
-
-/**
- * poll passes each list of alarms to receive, or nothing if a request has failed. Each request stands alone, so any node can answer it.
- * @param {AbortSignal} left
- * @param {(alarms?: Alarm[]) => void} receive
- */
-async function poll(left, receive) {
-  const after = (/** @type {number} */ ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
-  while (!left.aborted) {
-    const answer = await get("/v1/alarms", {}, AbortSignal.any([left, AbortSignal.timeout(freshFor)])).catch((e) => e);
-    if (left.aborted || answer.status === 401) return; // The login page replaces this page.
-    receive(answer.alarms);
-    await after(pause);
-  }
-}
 
 /**
  * restoreFocus returns the focus to an element that was moved. If the element is gone, the focus stays in the list.
@@ -148,20 +116,6 @@ function restoreFocus(place, was) {
 
 const keyOf = (/** @type {Alarm} */ a) => `${a.kind} ${a.subject}`;
 export const severityOf = (/** @type {Alarm} */ a) => (a.mute ? "muted" : word(a.severity, "ALARM_SEVERITY_"));
-
-/**
- * askToMute mutes an alarm after asking for the time and the reason, or ends its mute.
- * @param {Alarm} a
- */
-function askToMute({ mute, subject, title }) {
-  if (mute) return ask(`End the mute of ${mute.subject}?`, [], "Unmute", () => post("/v1/alarms:unmute", { alarm: mute.subject }));
-  const hours = { "1 hour": 1, "8 hours": 8, "1 day": 24, "7 days": 168, "30 days": 720, "90 days": 2160 };
-  return ask(`Mute "${title}"?`, [
-    el("p", {}, "The alarm stays visible, but no longer counts for the verdict, the checks and the alerts. It returns when the time is over, or when it becomes more severe."),
-    el("label", {}, "For", el("select", { name: "duration" }, Object.entries(hours).map(([text, n]) => el("option", { value: `${n * 3600}s`, selected: n === 24 }, text)))),
-    field("reason", { required: true, example: "waits for a new disk" }, "Reason"),
-  ], "Mute", (/** @type {Record<string, string>} */ values) => post("/v1/alarms:mute", { alarm: subject, ...values }));
-}
 
 /** alarmRow creates the row of one alarm. Its elements stay the same, so that an update keeps the focus and the fold. */
 function alarmRow() {
@@ -183,7 +137,7 @@ function alarmRow() {
     button.hidden = link === location.hash;
     item.className = severityOf(a) + (a.cause ? " caused" : "");
     write(muting, a.mute ? "Unmute…" : "Mute…");
-    muting.onclick = () => askToMute(a);
+    muting.onclick = () => (a.mute ? askToUnmute(a.mute) : askToMute(a));
     page.setAttribute("href", "/manual/" + (a.page || "alarms.md"));
     write(symbol, symbols[severityOf(a)] ?? "");
     write(severity, capitalised(severityOf(a)));

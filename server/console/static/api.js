@@ -1,72 +1,97 @@
 // API calls to the node that served this page. A cookie that scripts cannot read identifies the caller.
+import { withLocalTimes } from "./times.js";
 
-/**
- * me is the current user, as reported by the node.
- * @type {Record<string, any>}
- */
+/** @typedef {Record<string, any>} Message A message of the API, or some of its fields. */
+
+/** @type {Message} me is the current user, as reported by the node. */
 export const me = {};
+
+/** @type {{status?: Message}} cluster holds the latest status that the top bar has received. */
+export const cluster = {};
+
 const roles = ["ROLE_VIEWER", "ROLE_OPERATOR", "ROLE_EDITOR", "ROLE_ADMINISTRATOR"];
 
-/** may reports whether the user has at least the given role. If whole is true, the user must also not be restricted to subnets. */
-export const may = (least, whole = false) => roles.indexOf(me.role) >= roles.indexOf(least) && !(whole && me.subnets.length);
+/** @type {(role: string, other: string) => boolean} */
+export const isBelow = (role, other) => roles.indexOf(role) < roles.indexOf(other);
 
-/** Refused is an error response. fields lists the invalid fields by their names in forms: hostname for reservation.hostname. */
+/**
+ * may reports whether the user has at least the given role. If whole is true, the user must also not be
+ * restricted to subnets.
+ * @type {(least: string, whole?: boolean) => boolean}
+ */
+export const may = (least, whole = false) => !isBelow(me.role, least) && !(whole && me.subnets.length);
+
+/**
+ * Refused is an error response. fields lists the invalid fields by their names in forms: hostname for
+ * reservation.hostname.
+ */
 export class Refused extends Error {
+  /**
+   * @param {number} status
+   * @param {Message} answer
+   */
   constructor(status, answer) {
     super(answer.message || `The node answered ${status}.`);
     this.status = status;
+    /** @type {Message[]} */
     this.details = answer.details ?? [];
-    this.fields = this.details.flatMap((d) => d.field_violations ?? []).map(({ field, description }) => ({
-      field: field.startsWith("options.") ? field : field.split(".").at(-1).replace(/\[.*/, "").replaceAll("-", "_"),
-      description: description.startsWith(field + ": ") ? description.slice(field.length + 2) : description }));
+    this.fields = this.details.flatMap((d) => d.field_violations ?? []).map(complaintOf);
   }
 }
 
-/** wrong returns a Refused for a field that a form rejects before sending anything. */
-export const wrong = (field, description) => new Refused(0, { message: description, details: [{ field_violations: [{ field, description }] }] });
-
-const patience = 10_000; // ms that a node has to show that it is responding
-
-/** readingPosts matches the paths that change nothing in the cluster, although their method is not GET. */
-const readingPosts = /^\/(session|dev\/|v1\/(explain|examine|config:diff|\w+:draft))/;
-
-/** @type {(method: string, path: string, body?: {validate_only?: boolean}) => boolean} */
-const isChange = (method, path, body) => method !== "GET" && !readingPosts.test(path) && !body?.validate_only && !/[?&]validate_only=true/.test(path);
-
-const responds = () => fetch("/icon.svg", { method: "HEAD", signal: AbortSignal.timeout(patience) }).then((answer) => answer.ok, () => false);
-
-const notResponding = (effect = "") => new Error(`This node is not responding${effect}. Try again, or open the console of another node.`);
-
-const unknownOutcome = () => new Refused(504, { message: "Outcome unknown: the change was sent, but no answer has arrived. Check whether the change was made before you repeat it." });
-
-async function send(method, path, body, signal) {
-  const exchange = async (headers) => {
-    const answer = await fetch(path, { method, headers, body: body && JSON.stringify(body), signal });
-    return { ok: answer.ok, status: answer.status, value: read(await answer.text()) };
+/** @param {{field: string, description: string}} violation */
+function complaintOf({ field, description }) {
+  const last = field.slice(field.lastIndexOf(".") + 1).replace(/\[.*/, "").replaceAll("-", "_");
+  return {
+    field: field.startsWith("options.") ? field : last,
+    description: description.startsWith(field + ": ") ? description.slice(field.length + 2) : description,
   };
-  const { ok, status, value } = await (isChange(method, path, body) ? watched(exchange) : exchange().catch(() => Promise.reject(notResponding())));
-  if (ok) return value;
-  throw refusal(path, status, value);
+}
+
+/** @type {(e: unknown, status: number) => e is Refused} */
+export const hasStatus = (e, status) => e instanceof Refused && e.status === status;
+
+/**
+ * wrong returns a Refused for a field that a form rejects before sending anything.
+ * @type {(field: string, description: string) => Refused}
+ */
+export const wrong = (field, description) =>
+  new Refused(0, { message: description, details: [{ field_violations: [{ field, description }] }] });
+
+/** Unanswered is the error of a request that has changed nothing, because the node is not responding. */
+export class Unanswered extends Error {
+  constructor(effect = "") {
+    super(`This node is not responding${effect}. Try again, or open the console of another node.`);
+  }
 }
 
 /**
- * watched runs the exchange of a change, and tells a change that was not sent from a lost answer (design/admin.md#lost-answers).
- * @param {(headers: Record<string, string>) => Promise<{ok: boolean, status: number, value: any}>} exchange
+ * exchange sends one request, and returns the status and the content of the answer.
+ * @param {string} method
+ * @param {string} path
+ * @param {Message | undefined} body
+ * @param {RequestInit} more
  */
-async function watched(exchange) {
-  if (!await responds()) throw notResponding(", so the change was not sent");
-  let timer;
-  const silence = new Promise((resolve) => {
-    timer = setInterval(async () => await responds() || resolve(null), patience);
-  });
-  const answer = await Promise.race([exchange({ "Port67-Change": crypto.getRandomValues(new Uint32Array(4)).join("-") }).catch(() => null), silence]);
-  clearInterval(timer);
-  const cutOff = [502, 503, 504].includes(answer?.status) && !answer.value.details?.length; // The node's own errors have details, unlike those of a proxy.
-  if (!answer || cutOff) throw unknownOutcome();
-  return answer;
+export async function exchange(method, path, body, more) {
+  const answer = await fetch(path, { method, body: body && JSON.stringify(body), ...more });
+  return { ok: answer.ok, status: answer.status, value: withLocalTimes(await answer.text(), parse) };
 }
 
-function read(text) {
+/**
+ * read sends a request that changes no data of the cluster, so signal may abort it at any time.
+ * @type {(method: string, path: string, body?: Message, signal?: AbortSignal) => Promise<any>}
+ */
+export async function read(method, path, body, signal) {
+  const { ok, status, value } = await exchange(method, path, body, { signal }).catch(() => {
+    signal?.throwIfAborted();
+    throw new Unanswered();
+  });
+  if (!ok) throw new Refused(status, value);
+  return value;
+}
+
+/** @type {(text: string) => any} */
+function parse(text) {
   try {
     return text ? JSON.parse(text) : {};
   } catch {
@@ -74,15 +99,17 @@ function read(text) {
   }
 }
 
-function refusal(path, status, answer) {
-  if (status === 401 && path !== "/session") dispatchEvent(new Event("unauthenticated"));
-  return new Refused(status, answer);
-}
-
-/** follow yields the messages of a stream until the stream ends or the page is left. It aborts if nothing arrives for silence milliseconds. */
-export async function* follow(path, values, left, silence) {
+/**
+ * follow yields the messages of a stream until the stream ends or left is aborted. It aborts if nothing
+ * arrives for silence milliseconds.
+ * @param {string} path
+ * @param {Message} values
+ * @param {AbortSignal} left
+ * @returns {AsyncGenerator<Message>}
+ */
+export async function* follow(path, values, left, silence = 0) {
   const gone = new AbortController();
-  let timer;
+  let timer = 0;
   const resetTimer = () => {
     clearTimeout(timer);
     if (silence) timer = setTimeout(() => gone.abort(), silence);
@@ -90,52 +117,72 @@ export async function* follow(path, values, left, silence) {
   try {
     resetTimer();
     const answer = await fetch(path + query(values), { signal: AbortSignal.any([gone.signal, left]) });
-    if (!answer.ok) {
-      const value = read(await answer.text());
-      throw refusal(path, answer.status, value.error ?? value);
+    if (!answer.ok || !answer.body) {
+      const value = parse(await answer.text());
+      throw new Refused(answer.status, value.error ?? value);
     }
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
     let partial = "";
-    for (let piece; !(piece = await reader.read()).done;) {
+    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
       resetTimer();
       const lines = (partial + piece.value).split("\n");
-      partial = lines.pop();
-      for (const { result, error } of lines.filter(Boolean).map(read)) {
-        if (error) throw refusal(path, 0, error);
+      partial = lines.pop() ?? "";
+      for (const { result, error } of lines.filter(Boolean).map(parse)) {
+        if (error) throw new Refused(0, error);
         yield result;
       }
     }
+  } catch (e) {
+    throw e instanceof Refused ? e : new Unanswered();
   } finally {
     clearTimeout(timer);
     gone.abort();
   }
 }
 
-/** query builds a query string from the values that are not empty. A list repeats its parameter. */
+/**
+ * query builds a query string from the values that are not empty. A list repeats its parameter.
+ * @param {Message} values
+ */
 export function query(values) {
-  const parameters = new URLSearchParams(Object.entries(values).flatMap(([name, v]) => [v].flat().map((one) => [name, one])).filter(([, v]) => v !== "" && v != null));
+  const pairs = Object.entries(values).flatMap(([name, v]) => [v].flat().map((one) => [name, one]));
+  const parameters = new URLSearchParams(pairs.filter(([, v]) => v !== "" && v != null));
   return parameters.size ? "?" + parameters : "";
 }
 
-export const get = (path, values = {}, /** @type {AbortSignal | undefined} */ signal = undefined) => send("GET", path + query(values), undefined, signal);
+/** @type {(path: string, values?: Message, signal?: AbortSignal) => Promise<any>} */
+export const get = (path, values = {}, signal) => read("GET", path + query(values), undefined, signal);
 
-/** known gets data from the cluster. Without a quorum, it falls back to this node's own data, which may be stale. */
-export const known = (path, values) => get(path, values).catch((e) => {
-  if (e.status !== 503) throw e;
-  return get(path, { ...values, stale: true });
-});
+/**
+ * consult calls a method that needs a body but changes nothing. Changes need the Sender of an action.
+ * @type {(path: string, body?: Message, signal?: AbortSignal) => Promise<any>}
+ */
+export const consult = (path, body, signal) => read("POST", path, body, signal);
 
-export const post = (path, body, signal) => send("POST", path, body, signal);
-export const patch = (path, body) => send("PATCH", path, body);
-export const remove = (path, values = {}) => send("DELETE", path + query(values));
+/**
+ * known gets data from the cluster. Without a quorum, it gets this node's own data, which may be stale.
+ * @type {typeof get}
+ */
+export const known = (path, values, signal) =>
+  get(path, { ...values, stale: cluster.status?.has_quorum === false || null }, signal);
 
-/** all gets every page of a list. name is the field of the response that holds the list. token, if given, selects the first page. */
-export async function all(path, name, values = {}, token = "") {
+/**
+ * orMissing returns the answer to a request, or an empty message if the object does not exist.
+ * @type {(request: Promise<Message>) => Promise<Message>}
+ */
+export const orMissing = (request) => request.catch((e) => (hasStatus(e, 404) ? {} : Promise.reject(e)));
+
+/**
+ * all gets every page of a list. name is the field of the response that holds the list.
+ * @type {(path: string, name: string, values?: Message, signal?: AbortSignal) => Promise<any[]>}
+ */
+export async function all(path, name, values = {}, signal) {
   const items = [];
-  let page = { next_page_token: token };
+  let token = values.page_token;
   do {
-    page = await get(path, { ...values, page_size: 5000, page_token: page.next_page_token });
+    const page = await get(path, { ...values, page_size: 5000, page_token: token }, signal);
     items.push(...page[name]);
-  } while (page.next_page_token);
+    token = page.next_page_token;
+  } while (token);
   return items;
 }

@@ -1,9 +1,11 @@
 // Reserved addresses that their devices cannot get, and the statement that frees them: the old device is gone.
-import { get, may, remove } from "./api.js";
+import { cluster, may } from "./api.js";
+import { ask } from "./dialog.js";
 import { capitalised } from "./doctor.js";
-import { ask, el, fill, when } from "./dom.js";
+import { el, fill } from "./dom.js";
 import { pageOf } from "./links.js";
 import { mayAt } from "./rights.js";
+import { when } from "./times.js";
 
 /**
  * @typedef {object} Blocked A BlockedAddress of the API.
@@ -65,13 +67,14 @@ const checkBox = (name, value, text) => el("label", {}, el("input.check", { type
 /** withoutNodes creates the check box that frees an address without the members that are not responding. It stays empty if all members respond. */
 function withoutNodes() {
   const place = el("div.without-nodes", {});
-  get("/v1/cluster").then((/** @type {{nodes: {name: string, alive: boolean}[]}} */ { nodes }) => {
-    const names = nodes.filter((n) => !n.alive).map((n) => n.name);
-    if (!names.length) return;
-    const members = `${names.join(" and ")}, which ${names.length > 1 ? "are" : "is"} not responding`;
-    fill(place, may("ROLE_ADMINISTRATOR") ? checkBox("without_nodes", names.join(" "), `Free the address without ${members}. The old device stays off until its booking and grace period end.`)
-      : el("p.warn", {}, `Only an administrator can free an address without ${members}.`));
-  }, () => {}); // The refusal of the change also names these members.
+  /** @type {{name: string, alive: boolean}[]} */
+  const nodes = cluster.status?.nodes ?? [];
+  const names = nodes.filter((n) => !n.alive).map((n) => n.name);
+  if (!names.length) return place;
+  const members = `${names.join(" and ")}, which ${names.length > 1 ? "are" : "is"} not responding`;
+  const offer = `Free the address without ${members}. The old device stays off until its booking ends.`;
+  fill(place, may("ROLE_ADMINISTRATOR") ? checkBox("without_nodes", names.join(" "), offer)
+    : el("p.warn", {}, `Only an administrator can free an address without ${members}.`));
   return place;
 }
 
@@ -97,22 +100,26 @@ export const cautions = (freed, values) => freed.flatMap((b) => [
 /**
  * freeButton creates the button that deletes the leases that block a device, if there are any and the user's role allows it.
  * @param {Blocked[]} blocked
- * @param {() => void} again
  */
-export function freeButton(blocked, again) {
+export function freeButton(blocked) {
   const booked = blocked.filter((b) => isBooked(b) && mayAt("ROLE_OPERATOR", b.address));
-  const free = async (/** @type {Record<string, string>} */ values) => {
-    const send = (/** @type {Blocked} */ b, /** @type {boolean} */ dry) => remove("/v1/leases/" + encodeURIComponent(b.address),
-      { force: true, expected_client: b.client, without_nodes: values.without_nodes?.split(" "), validate_only: dry });
-    for (const b of booked) await send(b, true);
-    for (const b of booked) await send(b, false);
+  const addresses = booked.map((b) => b.address).join(" and ");
+  /** @type {import("./dialog.js").Act} */
+  const free = async (values, send) => {
+    const request = { force: true, without_nodes: values.without_nodes?.split(" ") };
+    /** @type {(b: Blocked, dry: boolean) => Promise<unknown>} */
+    const remove = (b, dry) => send.remove("/v1/leases/" + encodeURIComponent(b.address),
+      { ...request, expected_client: b.client, validate_only: dry });
+    for (const b of booked) await remove(b, true);
+    for (const b of booked) await remove(b, false);
+    return `The old lease of ${addresses} was deleted. Restart the reserved device.`;
   };
-  const onclick = async () => {
-    await ask(`Free ${booked.map((b) => b.address).join(" and ")}?`, [booked.map((b) => el("p", {}, reasonOf(b))),
-      cautions(booked, {}).map((text) => el("p.warn", {}, capitalised(text) + ".")),
-      el("p", {}, `Confirm that ${meaning}`),
-      el("p", {}, "Then restart the reserved device."), withoutNodes()], "Free", free, true);
-    again(); // Even a failed attempt may have freed one of several addresses.
-  };
+  const onclick = () => ask(`Free ${addresses}?`, [
+    booked.map((b) => el("p", {}, reasonOf(b))),
+    cautions(booked, {}).map((text) => el("p.warn", {}, capitalised(text) + ".")),
+    el("p", {}, `Confirm that ${meaning}`),
+    el("p", {}, "Then restart the reserved device."),
+    withoutNodes(),
+  ], "Free", free, true);
   return booked.length > 0 && el("p", {}, el("button", { onclick }, "The old device is gone…"));
 }

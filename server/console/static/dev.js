@@ -1,7 +1,9 @@
 // The controls of the simulated site, and the measurements of its devices. A real node has neither.
-import { get, post } from "./api.js";
+import { consult, get, hasStatus } from "./api.js";
 import { count, el, write } from "./dom.js";
 import { simulated } from "./mode.js";
+import { keep } from "./refresh.js";
+import { perform } from "./results.js";
 
 /**
  * @typedef {object} State
@@ -56,21 +58,39 @@ function storyOf({ failover, devices, nodes }) {
 }
 
 /**
- * devPanel fills place with the controls, and keeps them current until left is aborted. It returns when the panel is shown. On a real node it does nothing.
+ * devPanel fills place with the controls, and keeps them current until left is aborted. On a real node it does nothing.
  * @param {HTMLElement} place
  * @param {AbortSignal} left
  */
-export async function devPanel(place, left) {
+export function devPanel(place, left) {
   if (!simulated) return;
-  /** @type {State | undefined} */
-  const first = await get("/dev/state").catch(() => undefined); // Only the user of the printed link has the controls.
-  if (!first || left.aborted) return;
+  const allowed = new AbortController();
+  /** @type {((state: State) => void) | undefined} */
+  let show;
+  const failed = (/** @type {Error} */ error) => {
+    if (hasStatus(error, 403)) allowed.abort(); // Only the user of the printed link has the controls.
+    return allowed.signal.aborted;
+  };
+  keep(place, AbortSignal.any([left, allowed.signal]), (signal) => get("/dev/state", {}, signal), (state) => {
+    show ??= panel(place, state);
+    show(state);
+  }, { every, failed });
+}
 
-  let state = first;
-  let actions = 0; // counts the beginnings and ends of actions, so that an older answer does not replace a newer one
-  const pending = new Set();
-  let refusal = "";
-  let silent = false;
+/** @param {Control} control */
+function act({ text, path, off }) {
+  if (off) return;
+  perform(text + "…", async () => {
+    await consult("/dev/" + path); // The panel shows the result.
+  });
+}
+
+/**
+ * panel fills place with the panel, and returns the function that shows a state.
+ * @param {HTMLElement} place
+ * @param {State} state
+ */
+function panel(place, state) {
   const trouble = el("p.bad", { role: "alert" });
   const story = el("p.story", { role: "status" });
   const [holding, twice, wait] = ["with-address", "held-twice", "longest-wait"].map((name) => el("dd", { id: "dev-" + name }));
@@ -78,11 +98,13 @@ export async function devPanel(place, left) {
   const buttons = controlsOf(state).map((group, g) => group.map((_, i) =>
     el(g + i ? "button" : "button.main", { type: "button", onclick: () => act(controlsOf(state)[g][i]) })));
 
-  function draw() {
+  /** @param {State} now */
+  function draw(now) {
+    state = now;
     controlsOf(state).forEach((group, g) => group.forEach(({ text, off, broken }, i) => {
       const button = buttons[g][i];
       write(button, text);
-      button.ariaDisabled = off || silent ? "true" : null;
+      button.ariaDisabled = off ? "true" : null;
       button.classList.toggle("broken", Boolean(broken));
     }));
     const { with_address, held_twice, longest_wait_seconds: longest } = state.devices;
@@ -92,39 +114,11 @@ export async function devPanel(place, left) {
     write(twice, count(held_twice));
     twice.className = held_twice ? "bad" : "good";
     write(wait, longest ? duration(longest) : "–");
-    write(trouble, silent ? "The simulation does not answer. If you start it again, open its new link."
-      : refusal || state.nodes.filter((n) => n.failure).map((n) => `${n.name} has stopped: ${n.failure}`).join(" "));
-  }
-
-  /** @param {Control} control */
-  async function act({ path, off }) {
-    if (off || pending.has(path)) return; // A double click is one action.
-    pending.add(path);
-    actions++;
-    try {
-      state = await post("/dev/" + path);
-      refusal = "";
-    } catch (e) {
-      refusal = /** @type {Error} */ (e).message;
-    }
-    pending.delete(path);
-    actions++;
-    draw();
-  }
-
-  async function update() {
-    if (left.aborted) return;
-    const before = actions;
-    const now = await get("/dev/state").catch(() => undefined);
-    silent = !now;
-    if (now && before === actions) state = now;
-    draw();
-    setTimeout(update, silent ? 10 * every : every);
+    write(trouble, state.nodes.filter((n) => n.failure).map((n) => `${n.name} has stopped: ${n.failure}`).join(" "));
   }
 
   /** @type {(value: Element, name: string, title: string) => Element} */
   const figure = (value, name, title) => el("div", { title }, el("dt", {}, name), value);
-  draw();
   place.replaceChildren(el("section.dev", { "aria-label": "Simulation" },
     el("div", {},
       el("p", {}, el("strong", {}, "This is a simulation: "), ["one real node serves", "two real nodes with an arbiter serve", "three real nodes serve"][state.nodes.length - 1],
@@ -138,5 +132,5 @@ export async function devPanel(place, left) {
         figure(twice, "addresses held twice", "Addresses that two devices have ever held at the same time"),
         figure(wait, "longest wait", "From DISCOVER to ACK, since your last action. It includes the devices that are still waiting."))),
     story));
-  setTimeout(update, every);
+  return draw;
 }

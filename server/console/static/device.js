@@ -1,26 +1,38 @@
 // The device page: whether a device has an address and why, its current and past leases, and the available actions.
-import { all, follow, get, may, me, query } from "./api.js";
+import { follow, get, may, me, query } from "./api.js";
 import { freeButton } from "./blocked.js";
 import { blockButton, blockNotice } from "./deviceblock.js";
-import { ago, el, facts, field, fill, many, problem, span, when, word } from "./dom.js";
 import { capitalised, concerning } from "./doctor.js";
+import { ago, el, facts, field, fill, many, problem, span, word } from "./dom.js";
 import { pageNamed } from "./find.js";
-import { past, rowMenu, statusOf } from "./leases.js";
+import { keepHistory, rowMenu, statusOf } from "./leases.js";
 import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
+import { keep } from "./refresh.js";
 import { relayValue, reservationOf, reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
+import { allSubnets } from "./search.js";
 import { subnetTable, subnetsWith } from "./subnets.js";
 import { dense, table } from "./table.js";
+import { when } from "./times.js";
+import { showRefusal, view } from "./view.js";
+
+/** @typedef {import("./api.js").Message} Message */
+/**
+ * @typedef {"leases" | "reservations" | "forecasts" | "last_messages" | "shared_addresses" | "boot_steps"} List
+ * @typedef {Message & Record<List, Message[]> & import("./deviceblock.js").Device & {
+ *   advice: string[], blocked: import("./blocked.js").Blocked[]}} Device A Device of the API.
+ */
 
 const messagesMost = 200; // maximum number of messages shown
 
 /**
  * device searches for the text that the user typed. It shows the matching device, or a list if several devices match. If no device matches, it opens the
  * subnet or node that the text names.
+ * @type {import("./links.js").Page}
  */
-export async function device(place, what, _, left) {
-  const title = place.querySelector("h1");
+export function device(place, what, _, left) {
+  const title = place.children[0];
   if (!what) {
     place.append(el("p.faint", {}, "Type a name, an address or an identifier of a device in the search field at the top."));
     return;
@@ -28,44 +40,73 @@ export async function device(place, what, _, left) {
   fill(title, "Device / ", el("span.mono", {}, what));
   const body = el("div", {});
   place.append(body);
-  let watching;
-  left.addEventListener("abort", () => watching?.abort());
-  const show = async () => {
-    watching?.abort();
-    watching = new AbortController();
-    const { devices, more, missing_nodes: missing } = await get("/v1/devices", { search: what });
+  const load = async (/** @type {AbortSignal} */ signal) => {
+    const answer = await get("/v1/devices", { search: what }, signal);
+    if (answer.devices.length) return answer;
+    return { ...answer, page: await pageNamed(what), subnets: subnetsWith(await allSubnets(signal), what) };
+  };
+  /** @type {ReturnType<typeof pageOfDevice> | undefined} */
+  let shown;
+  keep(body, left, load, ({ devices, more, missing_nodes: missing, page, subnets }) => {
+    if (shown && (devices.length !== 1 || devices[0].key !== shown.key)) {
+      shown.end();
+      shown = undefined;
+    }
     if (devices.length === 1) {
       const [d] = devices;
       fill(title, "Device / ", d.name || el("span.mono", {}, d.key));
       document.title = `${d.name || d.key} · Port67`;
-      await pageOfDevice(body, d, missing, show, watching.signal);
+      shown ??= pageOfDevice(d, left);
+      shown.show(d, missing);
+      if (!shown.element.isConnected) fill(body, shown.element);
     } else if (devices.length) {
-      fill(body, shared(devices), el("p", {}, `${many(devices.length, "device")}${more ? " and more" : ""} match. Choose one.`), choice(devices));
+      const matches = `${many(devices.length, "device")}${more ? " and more" : ""} match. Choose one.`;
+      fill(body, shared(devices), el("p", {}, matches), choice(devices));
+    } else if (page) {
+      location.replace(page); // The button Back skips this page.
     } else {
-      const page = await pageNamed(what).catch(() => null);
-      if (left.aborted) return;
-      if (page) return location.replace(page); // The button Back skips this page.
-      const subnets = subnetsWith(await all("/v1/subnets", "subnets", { stale: true }), what);
       fill(body, nothing(what), subnets.length > 0 && [el("h2", {}, "Matching subnets"), subnetTable(subnets)]);
     }
-  };
-  await show();
+  }, { failed: showRefusal(body) });
 }
 
-/** shared names each address that one of the devices shares with another machine, and the remedy. */
+/**
+ * shared names each address that one of the devices shares with another machine, and the remedy.
+ * @type {(devices: Device[]) => HTMLElement[]}
+ */
 const shared = (devices) => [...new Map(devices.flatMap((d) => d.shared_addresses).map((s) => [s.address, s])).values()].map((s) =>
   el("div.problem", {}, el("p", {}, el("strong", {}, s.text)), el("p", {}, capitalised(s.remedy))));
 
-const choice = (devices) => dense(table("Devices", ["Name", "Addresses", "Identifier", "-Circuit", "-Last message"], devices.map((d) => [
-  el(d.name ? "a" : "a.mono", { href: deviceOf(d.key) }, d.name || d.key), el("span.mono", {}, addressesOf(d).join(", ")), d.name && el("span.mono", {}, d.key),
+/** @type {(devices: Device[]) => HTMLElement} */
+const choice = (devices) => dense(table("Devices", ["Name", "Addresses", "Status", "Identifier", "-Circuit", "-Last message"], devices.map((d) => [
+  el(d.name ? "a" : "a.mono", { href: deviceOf(d.key) }, d.name || d.key), el("span.mono", {}, addressesOf(d).join(", ")), standingOf(d), d.name && el("span.mono", {}, d.key),
   relayValue(latest(d, "circuit_id")), d.last_messages[0]?.summary])));
 
-/** latest returns a field from the last messages of a device, or else from its leases. */
+/**
+ * standingOf tells devices with the same name and address apart, such as an old card and its replacement.
+ * @param {Device} d
+ */
+function standingOf(d) {
+  if (d.blocked.length) return "new: waits for its reserved address";
+  const has = d.leases.some(isBound);
+  if (d.reservations.length) return has ? "has its address, reserved" : "reserved, has no address";
+  if (has) return "has its address, not reserved";
+  return d.leases.length ? "old: had the address" : "has no address";
+}
+
+/**
+ * latest returns a field from the last messages of a device, or else from its leases.
+ * @type {(d: Device, name: string) => string | undefined}
+ */
 const latest = (d, name) => [...d.last_messages, ...d.leases].find((x) => x[name])?.[name];
 
+/** @type {(d: Device) => string[]} */
 const addressesOf = (d) => [...new Set([...d.leases.map((l) => l.address), ...d.reservations.flatMap((r) => [r.address, r.prefix])])].filter(Boolean);
 
-/** nothing explains that the search found no device, and suggests what to do next. */
+/**
+ * nothing explains that the search found no device, and suggests what to do next.
+ * @type {(what: string) => HTMLElement[]}
+ */
 function nothing(what) {
   const address = /^[\d.]+$|:.*:/.test(what);
   return [
@@ -79,48 +120,80 @@ function nothing(what) {
   ];
 }
 
-/** pageOfDevice shows only the sections that have content. The remedy is in the verdict at the top, and no other section repeats it. */
-async function pageOfDevice(body, d, missing, again, left) {
-  const trouble = el("div", {});
-  const history = el("div", {}, el("p.faint", {}, "Loading…"));
-  const located = d.forecasts.filter((f) => !f.guessed); // A DHCPv4 client may have a DUID without using DHCPv6.
-  const forecasts = (located.length ? located : d.forecasts).filter((f) => f.explanation || f.error);
-  const identified = Boolean(d.client || d.last_event || d.hardware_address);
-  const buttons = [d.reservations.length === 0 && (d.hardware_address || d.duid) && mayReserve(d) && reserveButton(d, again), blockButton(d, again)].filter(Boolean);
-  fill(body, buttons.length > 0 && el("div.row.end", {}, buttons),
-    el("div", { "aria-live": "polite" }, d.block && blockNotice(d.block), shared([d]), verdict(d, missing, again)), trouble,
-    el("div.cards", {}, card("Identity", identity(d)), d.forecasts.map((f) => card(`${versionOf(f)} network`, network(d, f)))),
-    d.leases.length > 0 && [el("h2", {}, "Leases"), leasesOf(d, again)],
-    d.reservations.length > 0 && [el("h2", {}, "Reservations"), reservationTable(d.reservations, again)],
-    !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. You need `,
-      !may("ROLE_OPERATOR") && "the operator role to release an address or end a quarantine, and ", "the editor role to change reservations or to block a device."),
-    forecasts.length > 0 && [el("h2", {}, "What it would get now"), el("div.cards", { "aria-live": "polite" }, forecasts.map((f) => forecast(d, f)))],
-    messages(d, left), history);
-  await Promise.all([
-    concerning(d.forecasts.map((f) => f.subnet)).then((list) => fill(trouble, findings(list, d.advice.length === 0))),
-    identified ? past({ client: d.key }).then((h) => fill(history, h), (e) => fill(history, problem(e)))
-      : fill(history, !d.duid && el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device.")),
-  ]);
+/**
+ * pageOfDevice creates the page of one device. It shows only the sections that have content. The remedy is in
+ * the verdict at the top, and no other section repeats it.
+ * @param {Device} first
+ * @param {AbortSignal} pageLeft
+ */
+function pageOfDevice(first, pageLeft) {
+  const ended = new AbortController();
+  const left = AbortSignal.any([pageLeft, ended.signal]);
+  const [buttons, top, trouble] = [el("div.row.end", {}), el("div", {}), el("div", {})];
+  const [middle, outlook, history] = [el("div", {}), el("div", {}), el("div", {})];
+  const element = el("div.device", {}, buttons, top, trouble, middle, outlook, messages(first, left), history);
+  /** @type {Map<string, ReturnType<typeof forecast>>} by IP version */
+  const cards = new Map();
+  let latest = first;
+  view(trouble, left, (signal) => concerning(latest.forecasts.map((f) => f.subnet), signal),
+    (list) => findings(list, latest.advice.length === 0), { every: 10_000 });
+  if (first.client || first.last_event || first.hardware_address) keepHistory(history, left, { client: first.key });
+  else if (!first.duid) fill(history, el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device."));
+
+  /** @type {(d: Device, missing: string[]) => void} */
+  function show(d, missing) {
+    latest = d;
+    const reservable = d.reservations.length === 0 && (d.hardware_address || d.duid) && mayReserve(d);
+    fill(buttons, reservable && reserveButton(d), blockButton(d));
+    fill(top, d.block && blockNotice(d.block), shared([d]), verdict(d, missing));
+    fill(middle,
+      el("div.cards", {}, card("Identity", identity(d)), d.forecasts.map((f) => card(`${versionOf(f)} network`, network(d, f)))),
+      d.leases.length > 0 && [el("h2", {}, "Leases"), leasesOf(d)],
+      d.reservations.length > 0 && [el("h2", {}, "Reservations"), reservationTable(d.reservations)],
+      !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. You need `,
+        !may("ROLE_OPERATOR") && "the operator role to release an address or end a quarantine, and ",
+        "the editor role to change reservations or to block a device."));
+    const located = d.forecasts.filter((f) => !f.guessed); // A DHCPv4 client may have a DUID without using DHCPv6.
+    const sections = (located.length ? located : d.forecasts).filter((f) => f.explanation || f.error).map((f) => {
+      const one = cards.get(f.family) ?? forecast(d, f, left);
+      cards.set(f.family, one);
+      one.show(d, f);
+      return one.element;
+    });
+    const same = sections.length === outlook.querySelectorAll("section").length && sections.every((s) => s.parentNode);
+    if (!same) fill(outlook, sections.length > 0 && [el("h2", {}, "What it would get now"), el("div.cards", {}, sections)]);
+  }
+  return { key: first.key, element, show, end: () => ended.abort() };
 }
 
+/** @type {(text?: string) => unknown} */
 const mono = (text) => text && el("span.mono", {}, text);
 
+/** @type {(f: Message) => string} */
 const versionOf = (f) => (f.family === "ADDRESS_FAMILY_IPV6" ? "IPv6" : "IPv4");
 
-/** card shows facts below a title, or nothing if no fact has a value. */
+/**
+ * card shows facts below a title, or nothing if no fact has a value.
+ * @type {(title: string, pairs: unknown[][]) => unknown}
+ */
 const card = (title, pairs) => pairs.some(([, value]) => value) && el("section", {}, el("h2", {}, title), facts(pairs));
 
+/** @type {(d: Device) => unknown[][]} */
 const identity = (d) => [["Name", d.name], ["Sent name", d.sent_name !== d.name && d.sent_name], ["Host name", d.hostname !== d.name && d.hostname],
   ["Hardware address", mono(d.hardware_address)], ["Manufacturer", d.manufacturer], ["DUID", mono(d.duid)], ["Client ID", d.client.startsWith("id:") && mono(d.client.slice(3))],
   ["Vendor class", [...new Set((d.last_messages.some((m) => m.vendor_class) ? d.last_messages : d.leases).map((m) => m.vendor_class).filter(Boolean))].join("; ")]];
 
-/** network says where the device is in the IP version of a forecast. Without an address, it lists the pools of the device's link. */
+/**
+ * network says where the device is in the IP version of a forecast. Without an address, it lists the pools of the device's link.
+ * @type {(d: Device, f: Message) => unknown[][]}
+ */
 function network(d, f) {
   const m = d.last_messages.find((m) => m.family === f.family);
   const sources = [m, ...d.leases.filter((l) => l.address.includes(":") === (versionOf(f) === "IPv6"))];
   const subnet = f.pool_subnet || f.subnet;
   // In a shared network, the other pools may belong to another subnet.
-  const pool = (range) => (range === f.pool || m?.link === subnet ? el("a.mono", { href: pageOfPool(subnet, range) }, range) : mono(range));
+  const pool = (/** @type {string} */ range) => (range === f.pool || m?.link === subnet ? el("a.mono", { href: pageOfPool(subnet, range) }, range) : mono(range));
+  /** @type {Message[]} */
   const others = subnet && !f.pool_subnet && !f.guessed ? f.explanation?.pools ?? [] : [];
   return [["Subnet", subnet && el("a.mono", { href: pageOfSubnet(subnet) }, subnet)], ["Pool", f.pool && [pool(f.pool), f.pool_name && ` ${f.pool_name}`]],
     ["Pools on its link", others.length > 0 && others.map((p) => el("div", {}, pool(p.range), " ",
@@ -130,32 +203,50 @@ function network(d, f) {
     ["Boot file", !f.guessed && mono(f.explanation?.boot_file)], ["Last answer", m?.turn]];
 }
 
-/** mayReserve reports whether the user may reserve an address where the device is. A device whose place is unknown can be reserved anywhere. */
+/**
+ * mayReserve reports whether the user may reserve an address where the device is. A device whose place is unknown can be reserved anywhere.
+ * @type {(d: Device) => boolean}
+ */
 function mayReserve(d) {
   const places = [...d.leases.map((l) => l.address), ...d.forecasts.filter((f) => !f.guessed).map((f) => f.subnet)].filter(Boolean);
   return places.length ? places.some((place) => mayIn("ROLE_EDITOR", place)) : may("ROLE_EDITOR");
 }
 
-/** reserveButton proposes the address that the device has or has last had, or else a free address in the subnet of the device. */
-function reserveButton(d, again) {
+/**
+ * reserveButton proposes the address that the device has or has last had, or else a free address in the subnet of the device.
+ * @type {(d: Device) => HTMLElement}
+ */
+function reserveButton(d) {
   const usable = d.leases.filter((l) => l.status !== "LEASE_STATUS_DECLINED" && !l.reserved);
   const l = usable.find((l) => isBound(l) && !l.address.includes(":")) ?? usable[0];
   const values = l ? reservationOf(l.address, l) : { hardware: [d.hardware_address].filter(Boolean), client_id: d.hardware_address ? [] : ["duid:" + d.duid] };
-  return el("button", { onclick: () => reserve({ ...values, hostname: d.sent_name ? "" : d.hostname, name: d.sent_name }, again, d.forecasts.find((f) => f.subnet)?.subnet) }, "Reserve…");
+  return el("button", { onclick: () => reserve({ ...values, hostname: d.sent_name ? "" : d.hostname, name: d.sent_name }, d.forecasts.find((f) => f.subnet)?.subnet) }, "Reserve…");
 }
 
-/** findings lists the problems of the cluster and of the device's subnets. Their remedies are on the doctor page. */
+/**
+ * findings lists the problems of the cluster and of the device's subnets. Their remedies are on the doctor page.
+ * @type {(list: Message[], open: boolean) => unknown}
+ */
 const findings = (list, open) => list.length > 0 && el("details", { open }, el("summary", {}, `${many(list.length, "finding")} of the doctor may affect this device`),
   el("ul", {}, list.map((f) => el("li", {}, f.text))), el("a", { href: "#/doctor" }, "Show the remedies"));
 
-const isBound = (l) => l.status === "LEASE_STATUS_BOUND";
+/**
+ * isBound reports whether a lease is still running. Its status stays bound while the address is booked.
+ * @type {(l: Message) => boolean}
+ */
+const isBound = (l) => l.status === "LEASE_STATUS_BOUND" && !(Date.parse(l.end_time) < Date.now());
 
+/** @type {(l: Message) => unknown} */
 const endOf = (l) => (l.end_time ? ago(l.end_time) : isBound(l) && l.permanent ? "never" : "");
 
+/** @type {(steps: Message[]) => unknown} */
 const bootSteps = (steps) => steps.length > 0 && el("ol.steps", { "aria-label": "The last boot" },
-  steps.map((s) => el("li", { class: "icon " + ({ sent: "circle-check", running: "loader" }[s.result] ?? "circle-x") }, s.text)));
+  steps.map((s) => el("li", { class: "icon " + ({ sent: "circle-check", running: "loader" }[String(s.result)] ?? "circle-x") }, s.text)));
 
-/** faultsOf returns a sentence for each reserved address that a device cannot get or has not taken yet, and for a failed boot. */
+/**
+ * faultsOf returns a sentence for each reserved address that a device cannot get or has not taken yet, and for a failed boot.
+ * @type {(d: Device) => string[]}
+ */
 function faultsOf(d) {
   const step = d.boot_steps.at(-1);
   const held = d.leases.filter(isBound).map((l) => l.address);
@@ -166,7 +257,10 @@ function faultsOf(d) {
     ...["refused", "broken"].includes(step?.result) ? ["Its last boot has failed."] : []];
 }
 
-/** holding says which addresses a device has, or has last had. */
+/**
+ * holding says which addresses a device has, or has last had.
+ * @type {(d: Device) => unknown[]}
+ */
 function holding(d) {
   const bound = d.leases.filter(isBound);
   if (bound.length) {
@@ -177,57 +271,88 @@ function holding(d) {
     last ? `It had ${last.address}${last.end_time ? ` until ${when(last.end_time)}` : ""}. ` : d.last_event && `The last event was at ${when(d.last_event.time)}. `];
 }
 
-/** verdict begins with what is wrong with a device, or else with its address. missing lists the nodes whose messages are unknown. */
-function verdict(d, missing, again) {
+/**
+ * verdict begins with what is wrong with a device, or else with its address. missing lists the nodes whose messages are unknown.
+ * @type {(d: Device, missing: string[]) => HTMLElement}
+ */
+function verdict(d, missing) {
   const bound = d.leases.some(isBound);
   const faults = faultsOf(d).map((text) => el("p", {}, el("strong", {}, text)));
   const has = el("p", {}, el(faults.length ? "span" : "strong", {}, holding(d)));
   const asked = [d.last_messages.map((m) => el("p", {}, m.summary)), !bound && !d.last_messages.length && el("p", {}, "No node remembers a message from it."), bootSteps(d.boot_steps)];
   const advice = [d.advice.map((text, i) => el("p.advice", {}, !i && el("strong", {}, "What to do: "), text,
-    i === d.advice.length - 1 && [" ", manual("operations/diagnosis.md#a-client-has-no-address", "More in the manual")])), freeButton(d.blocked, again)];
+    i === d.advice.length - 1 && [" ", manual("operations/diagnosis.md#a-client-has-no-address", "More in the manual")])), freeButton(d.blocked)];
   const gaps = missing.length > 0 && el("p", {}, `Messages that other nodes have received may be missing: ${missing.join("; ")}.`);
   return el(bound && !faults.length && !d.advice.length ? "div.done" : "div.problem", {}, faults, bound || faults.length ? [advice, has, asked] : [has, asked, advice], gaps);
 }
 
-function leasesOf(d, again) {
+/** @type {(d: Device) => HTMLElement} */
+function leasesOf(d) {
   return table("Leases", ["Address", "Status", "Subnet", "=Lease ends", "-Booked until", ""], d.leases.map((l) => [
     el("a.mono", { href: pageOf(l.address) }, l.address), statusOf(l), l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet),
     el("span.tight", {}, endOf(l)), el("span.tight", {}, l.permanent ? "permanent" : ago(l.booked_time)),
-    rowMenu(l, again),
+    rowMenu(l),
   ]));
 }
 
-/** forecast shows what the device would get in one IP version, with a form that asks for another subnet. */
-function forecast(d, f) {
-  const version = versionOf(f);
-  const ofFamily = (x) => x.family === f.family;
-  const needed = !d.leases.some(isBound) || addressesOf(d).some((a) => a.includes(":") === (version === "IPv6"));
+/**
+ * forecast shows what the device would get in one IP version, with a form that asks for another subnet.
+ * @param {Device} d
+ * @param {Message} first
+ * @param {AbortSignal} left
+ */
+function forecast(d, first, left) {
+  const version = versionOf(first);
+  const ofFamily = (/** @type {Message} */ x) => x.family === first.family;
   const answer = el("div", {});
-  const show = ({ explanation: r, error, guessed }, link) => fill(answer, error ? problem(error) : [
-    guessed && !link && el("p.warn", {}, `The location of the device is unknown, so this result is for the link of ${r.node}. If the device is elsewhere, enter its subnet.`),
-    summary(r, version === "IPv4" && d.hardware_address, link, f.explanation === r && d.advice.length > 0, needed)]);
-  const form = el("form.row.low", { onsubmit: (event) => {
+  const given = d.last_messages.some(ofFamily) ? { placeholder: "as in its last message" } : { value: first.subnet };
+  const label = field("link", given, `Subnet for ${version}`);
+  const input = /** @type {HTMLInputElement} */ (label.control);
+  /** @type {AbortController | undefined} */
+  let asked;
+  /** @type {(d: Device, f: Message, link: string) => unknown} */
+  const contentOf = (d, { explanation: r, error, guessed }, link) => {
+    if (error) return problem(error);
+    const needed = !d.leases.some(isBound) || addressesOf(d).some((a) => a.includes(":") === (version === "IPv6"));
+    return [
+      guessed && !link && el("p.warn", {}, `The location of the device is unknown, so this result is for the link of ${r.node}. If the device is elsewhere, enter its subnet.`),
+      summary(r, version === "IPv4" && d.hardware_address, link, !asked && d.advice.length > 0, needed),
+    ];
+  };
+  const onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    const link = form.elements.link.value.trim();
-    get("/v1/devices", { search: d.key, link })
-      .then(({ devices }) => show(devices[0]?.forecasts.find(ofFamily) ?? { error: "The device has changed. Reload the page." }, link), (e) => fill(answer, problem(e)));
-  } }, field("link", d.last_messages.some(ofFamily) ? { placeholder: "as in its last message" } : { value: f.subnet }, `Subnet for ${version}`),
-  el("button", {}, "Explain"));
-  show(f, form.elements.link.value);
-  return el("section", {}, answer, form);
+    const link = input.value.trim();
+    asked?.abort();
+    asked = new AbortController();
+    view(answer, AbortSignal.any([left, asked.signal]), (signal) => get("/v1/devices", { search: d.key, link }, signal),
+      ({ devices: [now] }) => contentOf(now, now?.forecasts.find(ofFamily) ?? { error: "The device is no longer known." }, link));
+  };
+  return {
+    element: el("section", {}, answer, el("form.row.low", { onsubmit }, label, el("button", {}, "Explain"))),
+    /** @type {(d: Device, f: Message) => void} */
+    show(d, f) {
+      if (!asked) fill(answer, contentOf(d, f, input.defaultValue));
+    },
+  };
 }
 
-/** summary shows an explanation. advised is true if the verdict of the page already has its remedy. needed is false if the device is served only in the other IP version. */
+/**
+ * summary shows an explanation. advised is true if the verdict of the page already has its remedy. needed is false if the device is served only in the other IP version.
+ * @type {(r: Message, hardware: unknown, link: string, advised: boolean, needed: boolean) => unknown}
+ */
 const summary = (r, hardware, link, advised, needed) => [
   facts([
     ["Reply", r.reply ? `${r.reply} ${r.address}` : el(needed ? "span.bad" : "span.faint", {}, "none")], ["Outcome", r.outcome_meaning],
     ["Remedy", !advised && r.outcome_advice && r.outcome_remedy], ["Lease time", r.lease_time && span(r.lease_time)], ["Assumed", r.assumed], ["Answered by", r.node],
   ]),
-  el("details", {}, el("summary", {}, "Step by step"), table("Steps", ["Step", "Result"], r.steps.map((s) => [s.topic, s.text])),
+  el("details", {}, el("summary", {}, "Step by step"), table("Steps", ["Step", "Result"], r.steps.map((/** @type {Message} */ s) => [s.topic, s.text])),
     hardware && el("p", {}, el("a", { href: "#/explain" + query({ hardware, link }) }, "Explain another message of this device"))),
 ];
 
-/** messages shows the messages to and from the device, starting when the user presses the button. */
+/**
+ * messages shows the messages to and from the device, starting when the user presses the button.
+ * @type {(d: Device, left: AbortSignal) => unknown}
+ */
 function messages(d, left) {
   const id = d.duid || d.client.match(/^id:(.*)/)?.[1];
   if (!d.hardware_address && !id) return null;
@@ -238,6 +363,7 @@ function messages(d, left) {
   const begin = el("button", { onclick: async () => {
     begin.hidden = true;
     const nodes = new Map();
+    /** @type {unknown[][]} */
     const list = [];
     const tell = () => fill(state, list.length ? "" : "Waiting for a message: restart the device or its network interface. ",
       [...nodes].map(([name, trouble]) => el("span", { class: trouble ? "warn" : "faint" }, trouble ? `${name}: ${trouble}. ` : `${name} is listening. `)));
@@ -255,7 +381,7 @@ function messages(d, left) {
       }
     } catch (e) {
       if (left.aborted) return;
-      fill(state, problem(e));
+      fill(state, problem(/** @type {Error} */ (e)));
     }
     begin.hidden = false;
   } }, "Show messages");

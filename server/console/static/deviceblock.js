@@ -1,11 +1,14 @@
 // Blocking a device, the list of blocked devices, and the way back. The node writes the change, and says what it means.
-import { all, may, post } from "./api.js";
-import { ask, el, field, fill } from "./dom.js";
+import { all, consult, may } from "./api.js";
+import { ask } from "./dialog.js";
+import { el, field } from "./dom.js";
 import { deviceOf } from "./links.js";
 import { manual } from "./manual.js";
 import { preview } from "./preview.js";
-import { changeOf, reported } from "./subnetforms.js";
+import { perform } from "./results.js";
+import { changeOf } from "./subnetforms.js";
 import { table } from "./table.js";
+import { view } from "./view.js";
 
 /**
  * @typedef {object} Block A DeviceBlock of the API.
@@ -22,46 +25,61 @@ import { table } from "./table.js";
 const mayBlock = () => may("ROLE_EDITOR", true);
 
 /**
- * drafted returns the argument of preview for a DraftDeviceBlockRequest.
+ * drafted returns the argument of preview for a DraftDeviceBlockRequest. If another revision comes first,
+ * the node writes the change again, because two texts that both add the first block cannot be merged.
  * @param {object} request
+ * @param {string} name of the device
+ * @param {"Block" | "Unblock"} action
+ * @returns {Promise<import("./preview.js").Change>}
  */
-async function drafted(request) {
+async function drafted(request, name, action) {
   /** @type {{source: string, revision: string, notes: string[], comment: string}} */
-  const draft = await post("/v1/devices:draftBlock", request);
+  const draft = await consult("/v1/devices:draftBlock", request);
   const change = await changeOf(draft);
-  const paragraphs = draft.notes.map((note) => el("p", {}, note));
-  return { ...change, note: paragraphs, apply: (/** @type {{comment: string}} */ more) => change.apply({ ...more, comment: more.comment || draft.comment }) };
+  return {
+    ...change,
+    title: `${action} ${name}?`,
+    action,
+    note: draft.notes.map((note) => el("p", {}, note)),
+    redraft: () => drafted(request, name, action),
+    async apply(fields, send) {
+      await send.post("/v1/config:apply", { ...change.request, ...fields, comment: fields.comment || draft.comment });
+      return `${name} was ${action.toLowerCase()}ed.`;
+    },
+  };
 }
 
 /**
- * block asks for the reason, shows the effects, and calls again after the device is blocked.
+ * block asks for the reason, and then shows the effects.
  * @param {Device} d
- * @param {() => void} again
  */
-async function block(d, again) {
+function block(d) {
   const name = d.name || d.key;
-  /** @type {Awaited<ReturnType<typeof drafted>> | undefined} */
-  let change;
-  const write = async (/** @type {{reason: string}} */ { reason }) => {
-    change = await drafted({ device: d.key, reason });
-  };
-  await ask(`Block ${name}`, [el("p", {}, "No node will answer this device."), field("reason", { maxlength: 200, example: "unknown router in room 12" }, "Reason")], "Preview", write);
-  if (change && await preview({ ...change, title: `Block ${name}?`, action: "Block" })) again();
+  const content = [el("p", {}, "No node will answer this device."),
+    field("reason", { maxlength: 200, example: "unknown router in room 12" }, "Reason")];
+  return ask(`Block ${name}`, content, "Preview", async ({ reason }) => {
+    const change = await drafted({ device: d.key, reason }, name, "Block");
+    return () => preview(change);
+  });
 }
 
-/** @type {(b: Block, name: string, again: () => void) => HTMLElement | false} */
-const unblockButton = (b, name, again) => mayBlock() && el("button", { "aria-label": `Unblock ${name}`, onclick: () => reported(async () => {
-  if (await preview({ ...await drafted({ device: b.class, unblock: true }), title: `Unblock ${name}?`, action: "Unblock" })) again();
-}) }, "Unblock…");
+/** @type {(b: Block, name: string) => HTMLElement | false} */
+function unblockButton(b, name) {
+  const onclick = () => perform("Preparing the preview…", async () => {
+    const change = await drafted({ device: b.class, unblock: true }, name, "Unblock");
+    return () => preview(change);
+  });
+  return mayBlock() && el("button", { "aria-label": `Unblock ${name}`, onclick }, "Unblock…");
+}
 
 /**
  * blockButton creates the button that blocks or unblocks a device, if the user may do that.
  * @param {Device} d
- * @param {() => void} again
  */
-export function blockButton(d, again) {
-  if (d.block) return unblockButton(d.block, d.name || d.key, again);
-  return mayBlock() && Boolean(d.hardware_address || d.duid) && el("button", { onclick: () => block(d, again) }, "Block…");
+export function blockButton(d) {
+  if (d.block) return unblockButton(d.block, d.name || d.key);
+  const identified = Boolean(d.hardware_address || d.duid);
+  return mayBlock() && identified && el("button", { onclick: () => block(d) }, "Block…");
 }
 
 /** @param {Block} b */
@@ -76,14 +94,14 @@ export const blockNotice = (b) => el("div.problem.device-block", {}, el("p", {},
 
 /**
  * blockedDevices shows the list of blocked devices.
- * @param {HTMLElement} place
+ * @type {import("./links.js").Page}
  */
-export async function blockedDevices(place) {
+export function blockedDevices(place, _, __, left) {
   const body = el("div.device-block", {});
   const cellsOf = (/** @type {Block} */ b) => [el(b.name ? "a" : "a.mono", { href: deviceOf(b.key) }, el("bdi", {}, b.name || b.key)),
-    el("span.mono", {}, identifiersOf(b).join(", ")), el("bdi", {}, b.reason), unblockButton(b, b.name || b.key, show)];
-  const show = async () => fill(body, table("Blocked devices", ["Name", "Identifiers", "Reason", ""], await all("/v1/devices:blocks", "blocks"),
-    "No device is blocked.", { noun: "device", cellsOf }));
+    el("span.mono", {}, identifiersOf(b).join(", ")), el("bdi", {}, b.reason), unblockButton(b, b.name || b.key)];
   place.append(body, el("p.faint", {}, "To block a device, find it in the search field at the top. ", manual("operations/classes.md#blocking-a-device", "What a block means")));
-  await show();
+  view(body, left, (signal) => all("/v1/devices:blocks", "blocks", {}, signal), (blocks) =>
+    table("Blocked devices", ["Name", "Identifiers", "Reason", ""], blocks, "No device is blocked.",
+      { noun: "device", cellsOf }));
 }

@@ -1,12 +1,15 @@
 // The list of devices, with or without an address.
-import { all, get, may, post, query } from "./api.js";
+import { all, consult, get, may, query } from "./api.js";
 import { reasonOf } from "./blocked.js";
-import { ago, ask, count, el, field, fill, many, problem, word } from "./dom.js";
+import { ask } from "./dialog.js";
+import { ago, count, el, field, fill, many, word } from "./dom.js";
+import { labeled } from "./labels.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
-import { labeled, relayValue, warned } from "./reservations.js";
+import { relayValue, warned } from "./reservations.js";
+import { perform } from "./results.js";
 import { mayIn } from "./rights.js";
-import { allSubnets, remember, search, subnetChoice } from "./search.js";
-import { dense, remoteTable } from "./table.js";
+import { search, searchField, subnetChoice } from "./search.js";
+import { keepTable } from "./table.js";
 
 /**
  * @typedef {object} Device A ListedDevice of the API.
@@ -30,9 +33,6 @@ import { dense, remoteTable } from "./table.js";
  */
 
 /** @typedef {Record<string, string>} Values The data of a form, or the DeviceTotals of the API. */
-/** @typedef {{column: number, descending: boolean}} View */
-
-const pageSize = 100;
 
 /** states has the title and the icon of each state, by its name in URLs and totals. */
 export const states = {
@@ -88,71 +88,84 @@ const columns = [
 
 /**
  * devices shows the list. Its filters and its order are in the URL.
- * @param {HTMLElement} place
- * @param {string} _
- * @param {URLSearchParams} parameters
- * @param {AbortSignal} left
+ * @type {import("./links.js").Page}
  */
-export async function devices(place, _, parameters, left) {
+export function devices(place, _, parameters, left) {
   const hidden = (/** @type {string} */ name) => el("input", { type: "hidden", name, value: parameters.get(name) });
   const order = hidden("order_by");
   const form = el("form.row", { role: "search" },
-    el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
-      "aria-label": "Search devices", placeholder: "Name, address, MAC, manufacturer, vendor class or label" }),
-    subnetChoice(parameters.get("subnet"), allSubnets()),
+    searchField(parameters, "Search devices", "Name, address, MAC, manufacturer, vendor class or label"),
+    subnetChoice(parameters.get("subnet"), left),
     el("select", { name: "kind", "aria-label": "Kind of device" }, el("option", { value: "" }, "all kinds"),
       Object.entries(kinds).map(([value, [title]]) => el("option", { value, selected: parameters.get("kind") === value }, title))),
     hidden("state"), order);
   const chosen = selection();
-  await search(place, form, left, "devices", (/** @type {Values} */ wanted) => listOf(wanted, chosen, (by) => {
-    order.value = by;
-    remember("devices", form);
-  }));
+  search(place, form, left, (wanted, found, signal) => {
+    const none = Object.values(wanted).some(Boolean) ? "No matching devices." : "No device has asked yet.";
+    const titles = ["Name", ...columns.map(([title]) => title)];
+    keepTable(found, signal, "Devices", titles, none, listOf(wanted, order, chosen));
+  });
 }
 
+/** @type {Record<string, (d: Device) => unknown>} */
+const csv = {
+  name: (d) => d.name,
+  addresses: (d) => d.addresses.join(" "),
+  subnet: (d) => d.subnet,
+  subnet_name: (d) => d.subnet_name,
+  hardware_address: (d) => d.hardware_address,
+  manufacturer: (d) => d.manufacturer,
+  last_time: (d) => d.last_time,
+  state: stateOf,
+  reason: (d) => d.reason,
+  reserved: (d) => d.reserved,
+  labels: (d) => labelsOf(d).join(", "),
+  circuit_id: (d) => d.circuit_id,
+  vendor_class: (d) => d.vendor_class,
+};
+
 /**
- * listOf returns the totals and the table of the devices that match a search.
+ * listOf returns the list of the devices that match a search, with their totals.
  * @param {Values} wanted
+ * @param {HTMLInputElement} order
  * @param {ReturnType<typeof selection>} chosen
- * @param {(order: string) => void} sorted
+ * @returns {import("./table.js").Remote}
  */
-async function listOf(wanted, chosen, sorted) {
-  const { order_by: order, state, kind, ...filters } = wanted;
-  const fields = ["name", ...columns.map(([, name]) => name)];
-  const orderOf = (/** @type {View} */ { column, descending }) => (column < 0 ? "" : fields[column] + (descending ? " desc" : ""));
-  const request = (/** @type {View} */ view) => ({ ...filters, ...kinds[kind]?.[1], states: state && "DEVICE_STATE_" + state.toUpperCase(), order_by: orderOf(view) });
-  const tokens = new Map(); // by order and page number
-  const [chips, gaps] = [el("div.chips", { role: "group", "aria-label": "States" }), el("div", {})];
-  const source = {
+function listOf(wanted, order, chosen) {
+  const { state, kind, ...filters } = wanted;
+  const request = { ...filters, ...kinds[kind]?.[1], states: state && "DEVICE_STATE_" + state.toUpperCase() };
+  const chips = el("div.chips", { role: "group", "aria-label": "States" });
+  const gaps = el("div", {});
+  /** @type {(name: string, title: string, n: number | string) => unknown} */
+  const chip = (name, title, n) => (!name || name === state || Number(n) > 0) && el("a", {
+    href: "#/devices" + query({ ...wanted, order_by: order.value, state: name }),
+    class: name,
+    "aria-current": name === state && "true",
+  }, title, " ", el("b", {}, count(n)));
+  return {
     noun: "device",
-    sortable: () => true,
-    /** @type {(view: View, number: number) => Promise<object>} */
-    async page(view, number) {
-      const answer = await get("/v1/devices:list", { ...request(view), page_size: pageSize, page_token: tokens.get(orderOf(view) + number) });
-      /** @type {{devices: Device[], totals: Values, missing_nodes: string[]}} */
-      const { devices: list, totals, missing_nodes: missing } = answer;
-      if (!list.length && number) return source.page(view, number - 1);
-      tokens.set(orderOf(view) + (number + 1), answer.next_page_token);
+    fields: ["name", ...columns.map(([, name]) => name)],
+    order,
+    load: (page, signal) => get("/v1/devices:list", { ...request, ...page }, signal),
+    /** @param {{devices: Device[], totals: Values, missing_nodes: string[]}} answer */
+    sliceOf({ devices: list, totals, missing_nodes: missing }) {
       const sum = Object.values(totals).reduce((n, more) => n + Number(more), 0);
-      const chip = (/** @type {string} */ name, /** @type {string} */ title, /** @type {number | string} */ n) => (!name || name === state || Number(n) > 0) &&
-        el("a", { href: "#/devices" + query({ ...wanted, order_by: orderOf(view), state: name }), class: name, "aria-current": name === state && "true" }, title, " ", el("b", {}, count(n)));
       fill(chips, chip("", "All", sum), Object.entries(states).map(([name, [title]]) => chip(name, title, totals[name])));
       fill(gaps, missing.map((node) => el("p.warn", {}, `Node ${node}, so devices without an address may be missing.`)));
       chosen.offer(list.filter(mayReserve));
-      return { rows: list.map((d) => [nameOf(d, chosen), ...columns.map(([, , cell]) => cell(d))]), number, first: number * pageSize,
-        more: Boolean(answer.next_page_token), total: state ? Number(totals[state]) : sum };
+      const rows = list.map((d) => [nameOf(d, chosen), ...columns.map(([, , cell]) => cell(d))]);
+      return { rows, total: state ? Number(totals[state]) : sum };
     },
-    lines: async (/** @type {View} */ view) => [["name", "addresses", "subnet", "subnet_name", "hardware_address", "manufacturer", "last_time", "state", "reason", "reserved", "labels",
-      "circuit_id", "vendor_class"],
-      ...(await all("/v1/devices:list", "devices", request(view))).map((/** @type {Device} */ d) => [d.name, d.addresses.join(" "), d.subnet, d.subnet_name,
-        d.hardware_address, d.manufacturer, d.last_time, stateOf(d), d.reason, d.reserved, labelsOf(d).join(", "), d.circuit_id, d.vendor_class])],
+    async lines(sorting) {
+      const list = await all("/v1/devices:list", "devices", { ...request, ...sorting });
+      return [Object.keys(csv), ...list.map((d) => Object.values(csv).map((value) => value(d)))];
+    },
+    around(table) {
+      table.classList.add("devices");
+      if (may("ROLE_EDITOR")) table.querySelector(".totals")?.after(chosen.bar());
+      return [chips, gaps, table];
+    },
   };
-  const [by, descending] = order.split(" ");
-  const shown = await remoteTable("Devices", ["Name", ...columns.map(([title]) => title)], Object.values(wanted).some(Boolean) ? "No matching devices." : "No device has asked yet.",
-    source, { column: fields.indexOf(by), descending: Boolean(descending), text: "" }, (/** @type {View} */ view) => sorted(orderOf(view)));
-  dense(shown).classList.add("devices");
-  if (may("ROLE_EDITOR")) shown.querySelector(".totals")?.after(chosen.bar(() => Reflect.get(shown, "reload")()));
-  return [chips, gaps, shown];
 }
 
 /**
@@ -169,25 +182,27 @@ function selection() {
   const chosen = new Map();
   /** @type {Device[]} */
   let page = [];
-  /** @type {() => void} */
-  let reload;
   const mark = () => {
     for (const box of document.querySelectorAll("input.choose")) Object.assign(box, { checked: chosen.has(box.getAttribute("value") ?? "") });
     [reserve.hidden, label.hidden] = [!chosen.size, !chosen.size];
     every.textContent = chosen.size ? `Clear ${count(chosen.size)} selected` : "Select this page";
   };
   /** @type {(action: string, content: unknown[]) => Promise<void>} */
-  const change = async (action, content) => {
+  const change = (action, content) => perform("Checking the devices…", async () => {
     const added = [...chosen.values()].filter((d) => !d.reserved).length;
     const effect = added ? `${many(added, "device")} will get a reservation. Each keeps its address, or else gets a free address of its subnet.` : "All these devices already have a reservation.";
-    const refusal = await post("/v1/devices:reserve", { devices: [...chosen.keys()], validate_only: true }).then(() => null, problem);
-    if (!await ask(`${action} ${many(chosen.size, "device")}`, refusal ?? [el("p", {}, effect), content], refusal ? "" : action,
-      warned((values, dry) => post("/v1/devices:reserve", { devices: [...chosen.keys()], labels: labeled(values.labels ?? ""), validate_only: dry })))) return;
-    chosen.clear();
-    mark();
-    every.focus();
-    reload();
-  };
+    const keys = [...chosen.keys()];
+    const what = many(keys.length, "device");
+    await consult("/v1/devices:reserve", { devices: keys, validate_only: true });
+    const act = warned((values, dry, send) =>
+      send.post("/v1/devices:reserve", { devices: keys, labels: labeled(values.labels ?? ""), validate_only: dry }),
+    () => {
+      chosen.clear();
+      mark();
+      return `${what} ${keys.length === 1 ? "was" : "were"} ${action === "Label" ? "labelled" : "reserved"}.`;
+    });
+    return () => ask(`${action} ${what}`, [el("p", {}, effect), content], action, act);
+  });
   const every = el("button.plain", { type: "button", onclick: () => {
     if (chosen.size) chosen.clear();
     else for (const d of page) chosen.set(d.key, d);
@@ -201,8 +216,7 @@ function selection() {
       if (!chosen.delete(d.key)) chosen.set(d.key, d);
       mark();
     } }),
-    bar(/** @type {() => void} */ again) {
-      reload = again;
+    bar() {
       mark();
       return el("div.buttons.selected", {}, every, reserve, label);
     },

@@ -1,4 +1,7 @@
 // Helpers that create elements and format values. Strings are always inserted as text, never as markup.
+import { when } from "./times.js";
+
+/** @typedef {import("./api.js").Message} Message */
 
 /**
  * el creates an element: el("a.mono", {href: "#/"}, "text", child). Attributes and children that are null or false are omitted.
@@ -10,13 +13,16 @@ export function el(name, attributes, ...children) {
   const e = document.createElement(tag);
   if (classes.length) e.className = classes.join(" ");
   for (const [key, value] of Object.entries(attributes ?? {})) {
-    if (key.startsWith("on")) e.addEventListener(key.slice(2), value);
+    if (key.startsWith("on")) e.addEventListener(key.slice(2), /** @type {EventListener} */ (value));
     else if (value === true) e.setAttribute(key, "");
-    else if (value !== false && value != null) e.setAttribute(key, value);
+    else if (value !== false && value != null) e.setAttribute(key, String(value));
   }
-  e.append(...children.flat(Infinity).filter((c) => c != null && c !== false && c !== ""));
-  return e;
+  e.append(...nodesOf(children));
+  return /** @type {any} */ (e);
 }
+
+/** @type {(children: any[]) => (Node | string)[]} */
+const nodesOf = (children) => children.flat(Infinity).filter((c) => c != null && c !== false && c !== "");
 
 /**
  * svg creates an SVG element.
@@ -24,27 +30,80 @@ export function el(name, attributes, ...children) {
  */
 export function svg(name, attributes, ...children) {
   const e = document.createElementNS("http://www.w3.org/2000/svg", name);
-  for (const [key, value] of Object.entries(attributes)) e.setAttribute(key, value);
+  for (const [key, value] of Object.entries(attributes)) e.setAttribute(key, String(value));
   e.append(...children);
   return e;
 }
 
-const reachable = "a[href], button, input, select, textarea, [tabindex]";
+const reachable = "a[href], button, input, select, textarea, summary, [tabindex]";
+
+/** @param {Element} e */
+const nameOf = (e) => [e.tagName, e.getAttribute("href") ?? e.ariaLabel ?? e.getAttribute("name") ?? e.textContent].join();
+
+/** @type {(within: ParentNode, selector: string) => HTMLElement[]} */
+const allIn = (within, selector) => /** @type {HTMLElement[]} */ ([...within.querySelectorAll(selector)]);
+
+export const isFocusLost = () => document.activeElement === document.body;
 
 /**
- * fill replaces the children of an element, with the same rules as el. It keeps the keyboard focus on the same link, or else at the same position,
- * because some content is rebuilt every second.
+ * refocus gives a lost focus to the element that has replaced was, or else to the neighbour, the latest
+ * result or the page.
+ * @type {(was: Element | null, within?: ParentNode, neighbour?: HTMLElement) => void}
+ */
+export function refocus(was, within = document, neighbour) {
+  if (!was || !isFocusLost()) return;
+  const name = nameOf(was);
+  const twins = allIn(within, reachable).filter((e) => nameOf(e) === name);
+  const twin = twins.find((e) => e === was || e === neighbour) ?? twins[0];
+  for (const next of [twin, neighbour, ...allIn(document, "#done"), ...allIn(document, "main")]) {
+    if (isFocusLost()) next?.focus({ preventScroll: true });
+  }
+  if (twin instanceof HTMLInputElement && was instanceof HTMLInputElement && was.selectionStart != null) {
+    twin.setSelectionRange(was.selectionStart, was.selectionEnd);
+  }
+}
+
+/** @param {Element} e */
+function textsIn(e) {
+  const walker = document.createTreeWalker(e, NodeFilter.SHOW_TEXT);
+  const texts = [];
+  while (walker.nextNode()) texts.push(walker.currentNode);
+  return texts;
+}
+
+/**
+ * selectionIn returns a function that selects the same text again, after the content of e was replaced.
+ * @param {Element} e
+ */
+function selectionIn(e) {
+  const selection = getSelection();
+  if (!selection || selection.isCollapsed || !e.contains(selection.anchorNode)) return () => {};
+  const { anchorNode, anchorOffset, focusNode, focusOffset } = selection;
+  const twinsOf = (/** @type {Node | null} */ node) => textsIn(e).filter((t) => t.nodeValue === node?.nodeValue);
+  const ends = [anchorNode, focusNode].map((node) => ({ node, at: twinsOf(node).findIndex((t) => t === node) }));
+  return () => {
+    const [anchor, focus] = ends.map(({ node, at }) => twinsOf(node)[at]);
+    if (anchor && focus) selection.setBaseAndExtent(anchor, anchorOffset, focus, focusOffset);
+  };
+}
+
+/**
+ * fill replaces the children of an element, with the same rules as el. Pages are rebuilt while the user
+ * works, so fill keeps the focus, the selected text, the open folds and the position of scrolled tables.
+ * @type {(e: Element, ...children: unknown[]) => void}
  */
 export function fill(e, ...children) {
   const was = document.activeElement;
-  const at = [...e.querySelectorAll(reachable)].indexOf(was);
-  e.replaceChildren(...children.flat(Infinity).filter((c) => c != null && c !== false && c !== ""));
-  if (at < 0) return;
-  const now = [...e.querySelectorAll(reachable)];
-  const same = was.hasAttribute("href") && now.find((n) => n.getAttribute("href") === was.getAttribute("href"));
-  const next = same || now[at] || document.querySelector("main");
-  next.focus({ preventScroll: true });
-  if (next !== was && was.type === "search" && next.type === "search") next.setSelectionRange(was.selectionStart, was.selectionEnd);
+  const at = e.contains(was) ? allIn(e, reachable).findIndex((other) => other === was) : -1;
+  const reselect = selectionIn(e);
+  const foldOf = (/** @type {Element} */ details) => details.getAttribute("data-key") ?? details.firstChild?.textContent;
+  const opened = new Set(allIn(e, "details[open]").map(foldOf));
+  const scrolled = allIn(e, ".scroll").map((table) => table.scrollLeft);
+  e.replaceChildren(...nodesOf(children));
+  for (const details of allIn(e, "details")) if (opened.has(foldOf(details))) details.setAttribute("open", "");
+  allIn(e, ".scroll").forEach((table, i) => scrolled[i] && table.scrollTo(scrolled[i], 0));
+  if (at >= 0) refocus(was, e, allIn(e, reachable)[at]);
+  reselect();
 }
 
 /**
@@ -55,18 +114,27 @@ export function write(e, text) {
   if (e.textContent !== text) e.textContent = text;
 }
 
-/** facts creates a list of names and values. Pairs with an empty value are omitted. */
+/**
+ * facts creates a list of names and values. Pairs with an empty value are omitted.
+ * @type {(pairs: unknown[][]) => HTMLElement}
+ */
 export function facts(pairs) {
   const shown = pairs.filter(([, value]) => value !== "" && value != null && value !== false);
   return el("dl.facts", {}, shown.map(([name, value]) => [el("dt", {}, name), el("dd", {}, value)]));
 }
 
-/** quorumClass returns the CSS class for the quorum: bad without a quorum, warn if one more failure would lose it, otherwise good. */
+/**
+ * quorumClass returns the CSS class for the quorum: bad without a quorum, warn if one more failure would lose it, otherwise good.
+ * @type {(status: Message) => string}
+ */
 export const quorumClass = (status) => (!status.has_quorum ? "bad" : (status.failure_tolerance > 0 || status.arbiter?.ready) &&
-  !status.losses?.some((l) => l.node && l.subnets?.length > 0) ? "good" : "warn");
+  !status.losses?.some((/** @type {Message} */ l) => l.node && l.subnets?.length > 0) ? "good" : "warn");
 
-/** problem creates an inline error message. */
-export const problem = (e) => el("p.problem", { role: "alert" }, e.message ?? String(e));
+/**
+ * problem creates an inline error message.
+ * @type {(e: string | {message: string}) => HTMLElement}
+ */
+export const problem = (e) => el("p.problem", { role: "alert" }, typeof e === "string" ? e : e.message);
 
 /**
  * field creates an input with its label above it. The attribute example becomes a hint below the input. A placeholder is only for the value that applies
@@ -75,108 +143,40 @@ export const problem = (e) => el("p.problem", { role: "alert" }, e.message ?? St
  */
 export const field = (name, { example, ...attributes }, title) => el("label", {}, title, el("input", { name, autocomplete: "off", ...attributes }), exampleHint(example));
 
-export const exampleHint = (example) => example && el("span.hint.example", {}, "Example: ", el("span", {}, example));
-
-/** lines creates a multi-line input with its label. */
-export const lines = (name, value, title) => el("label", {}, title, el("textarea", { name, rows: 2 }, value));
-
-/** listed splits the text of a field at commas and white space. */
-export const listed = (text) => text.split(/[\s,]+/).filter(Boolean);
-
-/** markFields shows each validation error next to its field, and returns the errors that belong to no field of the form. */
-function markFields(form, complaints) {
-  for (const old of form.querySelectorAll(".wrong")) old.remove();
-  for (const input of form.querySelectorAll("[aria-invalid]")) input.removeAttribute("aria-invalid");
-  return complaints.filter(({ field: name, description }) => {
-    const input = form.querySelector(`[name="${CSS.escape(name)}"]:not([type=hidden])`);
-    if (!input) return true;
-    const id = "wrong-" + name;
-    input.setAttribute("aria-invalid", "true");
-    input.setAttribute("aria-describedby", id);
-    input.after(el("span.wrong", { id }, description));
-    return false;
-  }).map((f) => f.description);
-}
+/** @type {(example: unknown) => HTMLElement | ""} */
+export const exampleHint = (example) =>
+  (example ? el("span.hint.example", {}, "Example: ", el("span", {}, example)) : "");
 
 /**
- * ask shows a confirmation dialog. If the user confirms, it calls act with the form's data. Errors are shown in the dialog, which keeps the user's
- * input. If act returns an element, the dialog shows it and stays open. ask returns whether act succeeded.
- * Without an action, the dialog can only be closed. If top is true, the buttons stay in view above the content.
+ * lines creates a multi-line input with its label.
+ * @type {(name: string, value: string | undefined, title: string) => HTMLElement}
  */
-export function ask(title, content, action, act, grave = false, top = false) {
-  const answer = el("div", {});
-  const cancel = el("button", { type: "button", onclick: () => dialog.close() }, action ? "Cancel" : "Close");
-  const heading = el("h2", { id: "question" }, title);
-  const yes = el(grave ? "button.main.grave-main" : "button.main", {}, action);
-  const buttons = el("div.row", {}, cancel, action && yes);
-  let done = false;
-  const form = el("form", { onsubmit: async (event) => {
-    event.preventDefault();
-    if (yes.disabled || !action) return;
-    const values = Object.fromEntries(new FormData(form));
-    yes.disabled = true;
-    try {
-      const objection = await act(values);
-      if (objection instanceof Element) {
-        fill(answer, objection);
-        yes.disabled = false;
-        return yes.focus();
-      }
-      done = true;
-      dialog.close();
-    } catch (e) {
-      if (!dialog.open && e.status === 504) return document.querySelector("main").prepend(problem(e)); // The outcome is unknown, although the user has cancelled.
-      const others = markFields(form, e.fields ?? []);
-      fill(answer, (others.length || !e.fields?.length) && problem(e), others.filter((text) => text && !e.message.includes(text)).map((text) => el("p", {}, text)));
-      yes.disabled = false;
-      (form.querySelector("[aria-invalid]") ?? yes).focus();
-    }
-  } }, top ? [el("div.top", {}, heading, buttons, answer), content] : [heading, content, answer, buttons]);
-  const dialog = el("dialog", { "aria-labelledby": "question" }, form);
-  document.body.append(dialog);
-  dialog.showModal();
-  return new Promise((resolve) => dialog.addEventListener("close", () => {
-    dialog.remove();
-    resolve(done);
-  }));
-}
+export const lines = (name, value, title) => el("label", {}, title, el("textarea", { name, rows: 2 }, value));
 
-/** revocable shows a confirmation with an Undo button, until the page is left. It calls again after the change is undone. */
-export function revocable(words, undo, again) {
-  document.querySelector("#done")?.remove();
-  const button = el("button.plain", { onclick: async () => {
-    button.disabled = true;
-    try {
-      await undo();
-      line.remove();
-      again();
-    } catch (e) {
-      line.replaceWith(problem(e));
-    }
-  } }, "Undo");
-  const line = el("p.done", { id: "done", role: "status", tabindex: -1 }, words, " ", button);
-  document.querySelector("main h1")?.after(line);
-  line.focus(); // The row that had the focus may be gone.
-}
+/**
+ * listed splits the text of a field at commas and white space.
+ * @type {(text: string) => string[]}
+ */
+export const listed = (text) => text.split(/[\s,]+/).filter(Boolean);
 
-/** repeat calls look now, and then at an interval in milliseconds until the page is left. It returns the first result, and ignores later errors. */
-export function repeat(every, left, look) {
-  const again = setInterval(() => (left.aborted ? clearInterval(again) : look().catch(() => {})), every);
-  return look();
-}
-
-/** download saves a text as a file. */
+/**
+ * download saves a text as a file.
+ * @type {(name: string, type: string, parts: string[]) => void}
+ */
 export function download(name, type, parts) {
   const url = URL.createObjectURL(new Blob(parts, { type }));
   el("a", { href: url, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }
 
-/** span formats a duration, given in seconds or as protobuf's "90s", with one or two units. */
+/**
+ * span formats a duration, given in seconds or as protobuf's "90s", with one or two units.
+ * @type {(seconds: string | number) => string}
+ */
 export function span(seconds) {
-  let s = Math.round(parseFloat(seconds));
+  let s = Math.round(parseFloat(String(seconds)));
   const words = [];
-  for (const [unit, size] of [["d", 86400], ["h", 3600], ["min", 60], ["s", 1]]) {
+  for (const [unit, size] of Object.entries({ d: 86400, h: 3600, min: 60, s: 1 })) {
     if (s >= size && words.length < 2) words.push(`${Math.floor(s / size)} ${unit}`);
     else if (words.length) break;
     s %= size;
@@ -184,33 +184,41 @@ export function span(seconds) {
   return words.join(" ") || "0 s";
 }
 
-/** when formats a time in the browser's time zone, optionally with seconds. */
-export function when(text, seconds = false) {
-  if (!text) return "";
-  const t = new Date(text);
-  const pad = (n) => String(n).padStart(2, "0");
-  return `${t.getFullYear()}-${pad(t.getMonth() + 1)}-${pad(t.getDate())} ${pad(t.getHours())}:${pad(t.getMinutes())}` +
-    (seconds ? `:${pad(t.getSeconds())}` : "");
-}
-
-/** ago shows a time relative to now, as in "5 min ago" or "in 2 h". Its tooltip has the exact time. */
+/**
+ * ago shows a time relative to now, as in "5 min ago" or "in 2 h". Its tooltip has the exact time.
+ * @type {(time?: string) => HTMLElement | ""}
+ */
 export const ago = (text) => (text ? el("time.relative.tight", { datetime: text, title: when(text, true), "data-sort": Date.parse(text) }, relative(text)) : "");
 
+/** @type {(time: string) => string} */
 function relative(text) {
   const seconds = (Date.parse(text) - Date.now()) / 1000;
   const words = span(Math.abs(seconds)).split(" ", 2).join(" ");
   return Math.abs(seconds) < 10 ? "just now" : seconds < 0 ? `${words} ago` : `in ${words}`;
 }
 
-setInterval(() => document.querySelectorAll("time.relative").forEach((t) => write(t, relative(t.dateTime))), 10_000);
+/** renewTimes brings the results of ago up to date. */
+export function renewTimes() {
+  for (const t of allIn(document, "time.relative")) write(t, relative(t.getAttribute("datetime") ?? ""));
+}
 
-/** person returns the author of a change without the way in which the author has connected. */
-export const person = (author) => author && el("span", { title: author }, author.replace(/ via (socket|init)( as console$|(?= as )|$)/, ""));
+/**
+ * person returns the author of a change without the way in which the author has connected.
+ * @type {(author?: string) => HTMLElement | null}
+ */
+export const person = (author) => (author ? el("span", { title: author }, author.replace(/ via (socket|init)( as console$|(?= as )|$)/, "")) : null);
 
+/** @type {(n: number | string) => string} */
 export const count = (n) => Number(n).toLocaleString("en").replaceAll(",", "\u202f");
 
-/** many formats a count with its noun: 1 lease, 2 leases. */
+/**
+ * many formats a count with its noun: 1 lease, 2 leases.
+ * @type {(n: number | string, thing: string) => string}
+ */
 export const many = (n, thing) => `${count(n)} ${thing}${Number(n) === 1 ? "" : "s"}`;
 
-/** word returns an enum name in lower case without its prefix: LEASE_STATUS_BOUND becomes bound. */
+/**
+ * word returns an enum name in lower case without its prefix: LEASE_STATUS_BOUND becomes bound.
+ * @type {(constant: string | undefined, prefix: string) => string}
+ */
 export const word = (constant, prefix) => (constant ?? "").replace(prefix, "").toLowerCase().replaceAll("_", " ");

@@ -69,7 +69,7 @@ export function newEditor(written) {
     mark,
     /**
      * go puts the cursor on a problem, and scrolls its line into view.
-     * @param {Problem} problem
+     * @param {{line: number, column: number}} problem
      */
     go({ line, column }) {
       const at = lines.slice(0, line - 1).reduce((n, l) => n + l.length + 1, 0) + [...lines[line - 1] ?? ""].slice(0, column - 1).join("").length;

@@ -1,12 +1,17 @@
 // The explain page: what a client would get, and why. Nothing is sent to clients, and nothing is changed.
-import { post } from "./api.js";
-import { el, facts, field, fill, problem, span } from "./dom.js";
+import { consult } from "./api.js";
+import { el, facts, field, span } from "./dom.js";
 import { fold } from "./fold.js";
 import { manual } from "./manual.js";
+import { valuesOf } from "./search.js";
 import { table } from "./table.js";
+import { view } from "./view.js";
 
-export async function explain(place, _, parameters) {
-  const given = (name) => ({ value: parameters.get(name) });
+/** @typedef {import("./api.js").Message} Message */
+
+/** @type {import("./links.js").Page} */
+export function explain(place, _, parameters, left) {
+  const given = (/** @type {string} */ name) => ({ value: parameters.get(name) });
   const form = el("form", {}, el("div.fields", {},
     field("hardware", { required: true, example: "02:67:00:00:00:01", ...given("hardware") }, "Hardware address"),
     el("label", {}, "Message", el("select", { name: "message" },
@@ -17,23 +22,28 @@ export async function explain(place, _, parameters) {
     field("user_class", {}, "User class")), el("div.row", {}, el("button.main", {}, "Explain")));
   const [first, ...others] = form.querySelectorAll("label");
   first.after(fold("More", others));
-  const answer = el("div", { "aria-live": "polite" });
+  const answer = el("div", {});
   place.append(el("p.faint.intro", {}, "What would this client get, and why? Nothing is sent or changed."), form, answer);
-  const submit = async () => {
-    const values = Object.fromEntries([...new FormData(form)].filter(([, value]) => value));
-    fill(answer, await post("/v1/explain", values).then(resultOf).catch(problem));
+  let asked = new AbortController();
+  const submit = () => {
+    const values = Object.fromEntries(Object.entries(valuesOf(form)).filter(([, value]) => value));
+    asked.abort();
+    asked = new AbortController();
+    view(answer, AbortSignal.any([left, asked.signal]), (signal) => consult("/v1/explain", values, signal), resultOf);
   };
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     submit();
   });
-  if (parameters.get("hardware")) await submit();
+  if (parameters.get("hardware")) submit();
 }
 
+/** @param {Message & Record<"steps" | "candidates" | "classes" | "options", Message[]>} r */
 function resultOf(r) {
+  /** @type {Record<string, string>} */
   const verdict = { true: "good", error: "bad" };
   return [
-    el("h2", {}, r.reply ? `${r.reply} ${r.address}` : "No reply"),
+    el("h2", { "aria-live": "polite" }, r.reply ? `${r.reply} ${r.address}` : "No reply"),
     facts([
       ["Last message", r.last_message?.summary],
       ["Outcome", [manual("outcomes.md#" + r.outcome, r.outcome), " ", r.outcome_meaning]], ["Remedy", r.outcome_advice && r.outcome_remedy], ["Message", r.message],

@@ -1,5 +1,5 @@
-// The search field of the top bar, which suggests devices, subnets and nodes, and the names of subnets in URLs.
-import { get } from "./api.js";
+// The search field of the top bar, which suggests devices, subnets and nodes.
+import { cluster, get } from "./api.js";
 import { el } from "./dom.js";
 import { deviceOf, pageOfNode, pageOfSubnet } from "./links.js";
 
@@ -10,18 +10,14 @@ import { deviceOf, pageOfNode, pageOfSubnet } from "./links.js";
 
 const pause = 120; // ms after the last keystroke before the node is asked
 
-/** @type {{ nodes: { id: string, name: string }[] } | undefined} */
-let cluster; // the latest status
-addEventListener("cluster", (event) => { cluster = /** @type {CustomEvent} */ (event).detail; });
-
 /**
  * choicesFor returns the rows of the list for a text.
  * @param {string} text
  * @returns {Promise<Choice[]>}
  */
 async function choicesFor(text) {
-  /** @type {[Suggestions, NonNullable<typeof cluster>]} */
-  const [{ devices, subnets }, { nodes }] = await Promise.all([get("/v1/suggestions", { search: text }), cluster ?? get("/v1/cluster")]);
+  /** @type {[Suggestions, {nodes: {id: string, name: string}[]}]} */
+  const [{ devices, subnets }, { nodes }] = await Promise.all([get("/v1/suggestions", { search: text }), cluster.status ?? get("/v1/cluster")]);
   return [
     ...subnets.map((s) => ({ href: pageOfSubnet(s.prefix), kind: "subnet", title: s.name || s.prefix, details: s.name ? [s.prefix] : [] })),
     ...nodes.filter((n) => fold(n.name).includes(fold(text))).map((n) => ({ href: pageOfNode(n), kind: "node", title: n.name, details: [] })),
@@ -152,15 +148,3 @@ function isShortcut(event) {
   const command = event.metaKey || (event.ctrlKey || event.altKey) && !event.getModifierState("AltGraph");
   return event.key === "/" && !typing && !command && !event.defaultPrevented && !document.querySelector("dialog[open]");
 }
-
-/**
- * byName lets the page of a subnet accept the subnet's name instead of its prefix. The node resolves the name.
- * @template {unknown[]} More
- * @param {(place: HTMLElement, prefix: string, ...more: More) => unknown} page
- * @returns {(place: HTMLElement, subnet: string, ...more: More) => Promise<unknown>}
- */
-export const byName = (page) => async (place, subnet, ...more) => {
-  if (!subnet || /^[\da-f]*[.:][\da-f.:]*\/\d+$/.test(subnet)) return page(place, subnet, ...more);
-  const found = await get("/v1/subnets/" + encodeURIComponent(subnet), { stale: true });
-  return place.isConnected && page(place, found.subnet.prefix, ...more);
-};

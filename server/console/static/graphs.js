@@ -2,6 +2,7 @@
 import { get } from "./api.js";
 import { count, el, fill, many, person, svg, word } from "./dom.js";
 import { pastAlarms } from "./history.js";
+import { keep } from "./refresh.js";
 
 /**
  * @typedef {{end_time: string, nodes: number, leases: string, mean_wait?: string, longest_wait?: string, waiting_devices: number}} Sample
@@ -111,11 +112,12 @@ function panel(g, point) {
  * samplesSince fetches the samples of the last hour or, if ofDay is true, those of the last day.
  * @param {number} since in ms
  * @param {boolean} ofDay
+ * @param {AbortSignal} signal
  * @returns {Promise<{period: number, points: Point[]}>}
  */
-async function samplesSince(since, ofDay) {
+async function samplesSince(since, ofDay, signal) {
   /** @type {{period: string, samples: Sample[]}} */
-  const answer = await get("/v1/activity", { since: new Date(since).toISOString(), day: ofDay });
+  const answer = await get("/v1/activity", { since: new Date(since).toISOString(), day: ofDay }, signal);
   const period = 1000 * parseFloat(answer.period);
   return { period, points: answer.samples.map((s) => ({
     end: Date.parse(s.end_time), leases: 1000 * Number(s.leases) / period, waiting: s.waiting_devices, nodes: s.nodes,
@@ -125,11 +127,12 @@ async function samplesSince(since, ofDay) {
 
 /**
  * marksOfDay returns the warnings, the critical alarms and the changes of the configuration of the last day.
+ * @param {AbortSignal} signal
  * @returns {Promise<Mark[]>}
  */
-async function marksOfDay() {
+async function marksOfDay(signal) {
   /** @type {[import("./history.js").Entry[], {revisions: {revision: string, create_time: string, author: string}[]}]} */
-  const [entries, { revisions }] = await Promise.all([pastAlarms(Date.now() - day), get("/v1/config/revisions", { stale: true }).catch(() => ({ revisions: [] }))]);
+  const [entries, { revisions }] = await Promise.all([pastAlarms(Date.now() - day, signal), get("/v1/config/revisions", { stale: true }, signal).catch(() => ({ revisions: [] }))]);
   return [
     ...entries.flatMap(({ alarm: a, end_time: end, spans }) => (spans.length ? spans : [{ start_time: a.start_time, end_time: end ?? "" }]).map((s, i, list) => ({
       from: Date.parse(s.start_time), to: !end && i === list.length - 1 ? Infinity : Date.parse(s.end_time), tone: word(a.severity, "ALARM_SEVERITY_"), text: a.title,
@@ -153,7 +156,9 @@ export function activityGraphs(place, members, left) {
   let minutes = [];
   /** @type {Mark[]} */
   let marks = [];
-  let [fine, range, current] = [2000, day, false];
+  let fine = 2000; // ms between two samples
+  let range = day;
+  let round = 0;
   const panels = graphs.map((g) => panel(g, (at) => {
     pointed = at(pointed);
     draw();
@@ -186,7 +191,7 @@ export function activityGraphs(place, members, left) {
       short[i] ||= p.nodes < usual;
     }
     const chosen = pointed == null ? -1 : Math.max(0, Math.min(buckets.length - 1, Math.floor(pointed * buckets.length)));
-    const shown = buckets[chosen] ?? (current ? points.slice(-recent) : []);
+    const shown = buckets[chosen] ?? points.slice(-recent);
     const from = to - buckets.length * step;
     const within = (/** @type {number} */ a, /** @type {number} */ b) => marks.filter((m) => m.to >= a && m.from <= b);
     for (const p of panels) p.draw({ buckets, short, from, to, chosen, shown, marks: within(from, to) });
@@ -198,20 +203,15 @@ export function activityGraphs(place, members, left) {
     fill(note, short.includes(true) && [el("i.shaded", {}), "not all nodes reported"], reporting < members() && ` (now ${reporting} of ${many(members(), "node")})`);
   }
 
-  /** @param {number} round */
-  async function look(round) {
+  /** @param {AbortSignal} signal */
+  async function load(signal) {
     const since = round % wholeEvery && points.length ? points[points.length - 1].end - 10 * fine : 0;
-    try {
-      const answer = await samplesSince(since, false);
-      [fine, points] = [answer.period, points.filter((p) => p.end < since).concat(answer.points)];
-      if (round % wholeEvery === 0) minutes = (await samplesSince(0, true)).points;
-      if (round % marksEvery === 0) marks = await marksOfDay();
-      current = true;
-    } catch {
-      current = false; // The top of the page says that the node is not responding.
-    }
-    draw();
-    setTimeout(() => left.aborted || look(round + 1), pause);
+    const answer = await samplesSince(since, false, signal);
+    fine = answer.period;
+    points = points.filter((p) => p.end < since).concat(answer.points);
+    if (round % wholeEvery === 0) minutes = (await samplesSince(0, true, signal)).points;
+    if (round % marksEvery === 0) marks = await marksOfDay(signal);
+    return ++round;
   }
-  return look(0);
+  keep(place, left, load, draw, { every: pause });
 }

@@ -1,45 +1,46 @@
 // The history page: past alarms and changes of the leader, as the nodes remember them.
 import { severityOf } from "./alarms.js";
-import { all } from "./api.js";
-import { el, fill, span, when } from "./dom.js";
+import { all, get } from "./api.js";
+import { el, span } from "./dom.js";
 import { dense, table } from "./table.js";
+import { when } from "./times.js";
+import { view } from "./view.js";
 
 /** @typedef {{alarm: import("./alarms.js").Alarm & {start_time: string, seen_by: string[]}, end_time?: string | null, count: number, duration: string, spans: {start_time: string, end_time: string}[]}} Entry */
 
-const every = 5000; // ms between two requests
 /** @type {Record<string, string>} */
 const colours = { critical: "bad", warning: "warn" };
 
 /**
  * pastAlarms returns the entries that lasted until a time or later, the latest first.
  * @param {number} since in ms
+ * @param {AbortSignal} signal
  * @returns {Promise<Entry[]>}
  */
-export const pastAlarms = (since) => all("/v1/alarms/history", "entries", { since: new Date(since).toISOString() });
+export const pastAlarms = (since, signal) =>
+  all("/v1/alarms/history", "entries", { since: new Date(since).toISOString() }, signal);
 
 /**
- * alarmHistory is the page.
- * @param {HTMLElement} place
- * @param {string} _
- * @param {URLSearchParams} __
- * @param {AbortSignal} left
+ * withMutes returns all entries. An active entry has the mute that its alarm has now.
+ * @param {AbortSignal} signal
  */
-export async function alarmHistory(place, _, __, left) {
-  let entries = await pastAlarms(0);
+async function withMutes(signal) {
+  /** @type {[Entry[], {alarms: import("./alarms.js").Alarm[]}]} */
+  const [entries, { alarms }] = await Promise.all([pastAlarms(0, signal), get("/v1/alarms", {}, signal)]);
+  for (const { alarm } of entries.filter((e) => !e.end_time)) {
+    alarm.mute = alarms.find((a) => a.kind === alarm.kind && a.subject === alarm.subject)?.mute;
+  }
+  return entries;
+}
+
+/** @type {import("./links.js").Page} */
+export function alarmHistory(place, _, __, left) {
   const found = el("div", {});
-  const draw = () => fill(found, dense(table("Alarms and changes of the leader, latest first",
-    ["Began", "Ended", "-For", "#-Times", "Severity", "Alarm", "#-Devices", "-Seen by"],
-    entries.map(cellsOf), "The nodes remember no alarm.", { noun: "alarm" })));
-  place.append(el("p.faint", {}, "The nodes remember alarms for 90 days, including the times without a quorum. An alarm that returned within an hour is one row."), found);
-  draw();
-  const shape = (/** @type {Entry[]} */ list) => list.map((e) => [e.alarm.title, e.count, Boolean(e.end_time)]).join();
-  const timer = setInterval(async () => {
-    const now = await pastAlarms(0).catch(() => entries); // The top of the page says that the node is not responding.
-    if (shape(now) === shape(entries) || found.contains(document.activeElement)) return;
-    entries = now;
-    draw();
-  }, every);
-  left.addEventListener("abort", () => clearInterval(timer));
+  const columns = ["Began", "Ended", "-For", "#-Times", "Severity", "Alarm", "#-Devices", "-Seen by"];
+  place.append(el("p.faint", {}, "The nodes remember alarms for 90 days, including the times without a " +
+    "quorum. An alarm that returned within an hour is one row."), found);
+  view(found, left, withMutes, (entries) => dense(table("Alarms and changes of the leader, latest first",
+    columns, entries, "The nodes remember no alarm.", { noun: "alarm", cellsOf })));
 }
 
 /** @param {Entry} entry */

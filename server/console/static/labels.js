@@ -2,12 +2,12 @@
 import { wrong } from "./api.js";
 
 const inQuotes = String.raw`"(?:[^"\\]|\\.)*"`;
-const separator = String.raw`,(?=\s*(?:${inQuotes}\s*|[^,]*)=)`;
-const label = new RegExp(String.raw`[\s,]*(${inQuotes}|[^=,]*?)\s*=\s*(${inQuotes}|.*?)\s*(?:${separator}|,?\s*$)`, "gsy");
+const separator = String.raw`[,;](?=\s*(?:${inQuotes}\s*|[^,;]*)=)`;
+const label = new RegExp(String.raw`[\s,;]*(${inQuotes}|[^=,]*?)\s*=\s*(${inQuotes}|.*?)\s*(?:${separator}|[,;]?\s*$)`, "gsy");
 const wholeInQuotes = new RegExp(`^${inQuotes}$`, "s");
 
 /** @type {(text: string) => string} */
-const quoted = (text) => (/[,="]|^\s|\s$/.test(text) ? `"${text.replace(/["\\]/g, "\\$&")}"` : text);
+const quoted = (text) => (/[,;="]|^\s|\s$/.test(text) ? `"${text.replace(/["\\]/g, "\\$&")}"` : text);
 
 /** @type {(text: string) => string} */
 const unquoted = (text) => (wholeInQuotes.test(text) ? text.slice(1, -1).replace(/\\(["\\])/g, "$1") : text);
@@ -16,7 +16,7 @@ const unquoted = (text) => (wholeInQuotes.test(text) ? text.slice(1, -1).replace
 export const labelsOf = (r) => Object.entries(r.labels ?? {}).map((pair) => pair.map(quoted).join("=")).join(", ");
 
 /**
- * labeled parses the format of labelsOf. Outside quotes, a comma starts a new label only if key= follows, so "floor=2, left" is one label.
+ * labeled parses the format of labelsOf. Outside quotes, a comma or a semicolon starts a new label only if key= follows, so "floor=2, left" is one label.
  * @param {string} text
  * @returns {Record<string, string>}
  */

@@ -2,8 +2,10 @@
 
 /** @typedef {{from: number, to: number, pieces: string[]}} Hunk A hunk replaces the pieces of the base from from up to to. */
 
-/** The ways to cut a text into pieces: into lines, and where two edits have a line in common, into the values of YAML's flow style. */
-const cuts = [/(?<=\n)/, /(?=[,[\]{}\n])|(?<=[,[\]{}\n])/];
+/** The ways to cut a text into pieces: into lines, and where two edits have a line in common, into the values of YAML's flow style and the comment. */
+const cuts = [/(?<=\n)/, /(?=[,[\]{}\n])|(?<=[,[\]{}\n])|(?<! )(?= +#)/];
+
+const comment = / +#.*$/;
 
 /**
  * merge returns the text that has both the changes from base to mine and those from base to theirs. Where both change the same value, mine wins.
@@ -13,7 +15,11 @@ const cuts = [/(?<=\n)/, /(?=[,[\]{}\n])|(?<=[,[\]{}\n])/];
  * @returns {string}
  */
 export function merge(base, mine, theirs, depth = 0) {
-  if (depth === cuts.length || mine === theirs) return mine;
+  if (mine === theirs) return mine;
+  if (depth === cuts.length) {
+    const [old, own, other] = [base, mine, theirs].map((text) => text.match(comment)?.[0] ?? "");
+    return own === old && mine ? mine.replace(comment, "") + other : mine;
+  }
   const [old, ...edited] = [base, mine, theirs].map((text) => text.split(cuts[depth]).filter(Boolean));
   const [own, other] = edited.map((pieces) => hunks(old, pieces, 0));
   let merged = "";

@@ -1,6 +1,8 @@
 // The preview of a change to the configuration, for the editor, the forms and rollbacks. The button and the verdict come first, then the details.
 import { Refused } from "./api.js";
-import { ask, count, el, field, fill, many, person } from "./dom.js";
+import { changedLines, currentText } from "./changedlines.js";
+import { ask } from "./dialog.js";
+import { count, el, field, fill, many, person } from "./dom.js";
 import { pageOf } from "./links.js";
 import { manual } from "./manual.js";
 import { rebased } from "./rebase.js";
@@ -23,15 +25,25 @@ import { table } from "./table.js";
 /** @typedef {{summary: string, affected_count: string, groups: Group[], failure: string, missing_nodes: string[], not_played?: {reason: string}[]}} Rehearsal A Rehearsal of the API. */
 
 /**
+ * @typedef {import("./action.js").Sender} Sender
+ * @typedef {import("./dialog.js").Values} Values
+ * @typedef {import("./results.js").Result} Result
+ * @typedef {{comment: string, source?: string, expected_revision: string, overwrite: boolean}} Fitting The
+ *   fields of the request that fit the preview. They must take precedence over the caller's own.
+ */
+
+/**
  * @typedef {object} Change
  * @property {string} title
  * @property {import("./rebase.js").Request} request the request for /v1/config:diff
  * @property {Diff} diff its response without the forecast
  * @property {string} [action] the label of the button; without it, the dialog can only be closed
- * @property {(values: {comment: string}) => Promise<unknown>} apply gets the comment, and the fields of the request that fit the preview: expected_revision,
- *   overwrite and source. They must take precedence over the caller's own.
+ * @property {(fields: Fitting, send: Sender) => Promise<Result | string>} apply
+ * @property {(values: Values, send: Sender) => Promise<Element | void>} [check] may object before apply
+ * @property {() => Promise<Partial<Change>>} [redraft] writes the change again for the current revision.
+ *   Without it, the texts are merged
  * @property {unknown} [note] is shown below the verdict
- * @property {unknown} [lines] the changed lines of the text
+ * @property {string} [current] the text in force, for a preview that shows the changed lines
  * @property {boolean} [grave] is set for a deletion
  */
 
@@ -41,53 +53,68 @@ import { table } from "./table.js";
  * @param {Change} change
  * @returns {Promise<boolean>}
  */
-export async function preview(change, comment = "", refreshed = false) {
+export function preview(change, comment = "", refreshed = false) {
   const { request, diff } = change;
-  /** @type {(() => Promise<boolean>) | undefined} */
+  /** @type {Promise<boolean> | undefined} */
   let next;
-  const apply = async (/** @type {{comment: string}} */ values) => {
-    const fitting = { ...values, source: request.source, expected_revision: diff.revision, overwrite: diff.overwritten.length > 0 };
+  /** @type {import("./dialog.js").Act} */
+  const act = async (values, send) => {
+    const objection = await change.check?.(values, send);
+    if (objection) return objection;
+    const guards = { expected_revision: diff.revision, overwrite: diff.overwritten.length > 0 };
     try {
-      await change.apply(fitting);
+      return await change.apply({ comment: values.comment, source: request.source, ...guards }, send);
     } catch (e) {
-      if (!isOvertaken(e)) throw e;
-      const fresh = await rebased(request, diff.revision);
-      next = () => preview({ ...change, ...fresh }, values.comment, true);
+      if (!isOvertaken(e) || send.signal.aborted) throw e;
+      const fresh = await (change.redraft?.() ?? rebased(request, diff.revision));
+      const current = change.current == null ? undefined : await currentText();
+      send.signal.throwIfAborted();
+      return async () => {
+        next = preview({ ...change, ...fresh, current }, values.comment, true);
+        await next;
+        return true; // This preview is outdated, so it must not return.
+      };
     }
   };
-  const notice = refreshed && el("p.warn", { role: "alert" }, `Nothing was applied, because revision ${diff.revision} came first. This is a fresh preview: check it, and confirm again.`);
-  const done = await show({ ...change, apply, note: [notice, change.note] }, comment);
-  return done && next ? next() : done;
+  const notice = refreshed && el("p.warn", { role: "alert" }, `Nothing was applied, because revision ` +
+    `${diff.revision} came first. This is a fresh preview: check it, and confirm again.`);
+  return show({ ...change, note: [notice, change.note] }, act, comment).then((done) => next ?? done);
 }
 
 /** @type {(e: unknown) => boolean} */
-const isOvertaken = (e) => e instanceof Refused && e.details.some((/** @type {{violations?: {type: string}[]}} */ d) => d.violations?.some((v) => v.type === "REVISION"));
+const isOvertaken = (e) => e instanceof Refused && e.details.some((d) => d.violations?.some((/** @type {{type: string}} */ v) => v.type === "REVISION"));
 
 /**
- * show shows one preview, and returns whether apply has succeeded.
+ * show shows one preview, and returns whether act has succeeded.
  * @param {Change} change
+ * @param {import("./dialog.js").Act} act
  * @param {string} comment
  * @returns {Promise<boolean>}
  */
-function show({ title, request, diff, action, apply, note, lines, grave }, comment) {
+function show({ title, request, diff, action, note, current, grave }, act, comment) {
+  const closed = new AbortController();
+  const lines = current != null && changedLines(current, request.source ?? "");
   const verdict = el("div", { role: "status" });
   const [warned, lost] = [el("div", {}, warnings(diff)), el("div", {})];
   let harms = false;
-  const { place: clients, done } = rehearsal(request, diff, (/** @type {Diff} */ whole, /** @type {Rehearsal} */ played) => {
+  const { place: clients, done } = rehearsal(request, diff, closed.signal, (/** @type {Diff} */ whole, /** @type {Rehearsal} */ played) => {
     harms = judge(verdict, whole, played);
     fill(warned, warnings(whole));
     fill(lost, stranded(whole));
   });
   judge(verdict, diff);
-  const informed = async (/** @type {{comment: string}} */ values) => {
+  /** @type {import("./dialog.js").Act} */
+  const informed = async (values, send) => {
     const shown = harms;
     await done;
+    send.signal.throwIfAborted();
     if (harms && !shown) throw new Error("The check of the clients has just finished, and clients may lose their addresses. Read the result, and confirm again.");
-    return apply(values);
+    return act(values, send);
   };
   return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200, value: comment }, "Comment"),
     undone(diff), warned, clients, lost, changes(diff), lines && [el("h2", {}, "In the text"), lines],
-    el("p", {}, manual("operations/configuration.md#which-clients-would-notice", "How to read this preview"))), action, informed, grave, true);
+    el("p", {}, manual("operations/configuration-details.md#the-report-of-config-diff", "How to read this preview"))), action, informed, grave, true)
+    .finally(() => closed.abort());
 }
 
 /**

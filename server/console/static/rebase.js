@@ -1,5 +1,5 @@
 // Moves a change of the configuration to the current revision, so that it keeps what others have changed meanwhile (design/admin.md#concurrent-edits-in-forms).
-import { get, post, Refused } from "./api.js";
+import { consult, get, Refused } from "./api.js";
 import { merge } from "./merge.js";
 
 /** @typedef {import("./preview.js").Diff} Diff */
@@ -8,7 +8,7 @@ import { merge } from "./merge.js";
 const heading = /^# Revision \d+ of the configuration.*\n/;
 
 /** @type {(request: Request) => Promise<Diff>} */
-const compared = (request) => post("/v1/config:diff", { ...request, changes_only: true });
+export const compared = (request) => consult("/v1/config:diff", { ...request, changes_only: true });
 
 /** @type {(revision?: string) => Promise<{revision: string, source: string}>} */
 const stored = async (revision) => (await get("/v1/config", { revision })).revision;

@@ -1,7 +1,8 @@
 // Saves the fields of a reservation that a user has edited, and keeps what others have changed meanwhile (design/admin.md#concurrent-edits-in-forms).
-import { get, patch, query, Refused, remove } from "./api.js";
+import { get, query, Refused } from "./api.js";
 
 /** @typedef {Record<string, any>} Reservation A Reservation of the API, or some of its fields. */
+/** @typedef {import("./action.js").Sender} Sender */
 /** @typedef {Map<string, any>} Fields Values by field. Each label and each option is a field, such as labels.rack. A removed one is undefined. */
 
 const tries = 3; // of a change that keeps losing against other changes
@@ -65,7 +66,7 @@ async function current(seen) {
       (!inFile || (r.subnet === seen.subnet && (wanted !== byClient || same(clientOf(r), clientOf(seen))))));
     if (now) return { now, guard: inFile ? { expected_revision: revision } : { record_revision: now.record_revision } };
   }
-  throw new Error("Somebody else has deleted or replaced this reservation in the meantime, so nothing was changed. Reload the page, and check it first.");
+  throw new Error("Somebody else has deleted or replaced this reservation in the meantime, so nothing was changed.");
 }
 
 /** Conflict is the error for fields that somebody else has changed first. now is the reservation with their values. */
@@ -110,16 +111,17 @@ async function guarded(seen, matters, parameters, send) {
 
 /**
  * save makes edits to the reservation that the user has seen. "The old device is gone" is also a statement about the address and the client.
- * @type {(seen: Reservation, edits: Fields, parameters: Record<string, unknown>) => Promise<any>}
+ * @type {(seen: Reservation, edits: Fields, parameters: Record<string, unknown>, send: Sender) => Promise<any>}
  */
-export function save(seen, edits, parameters) {
+export function save(seen, edits, parameters, send) {
   const stated = parameters.old_device_gone ? ["address", "hardware", "client_id"] : [];
   return guarded(seen, (name, value) => (edits.has(name) ? !same(edits.get(name), value) : stated.includes(name)), parameters,
-    (path, now) => patch(path, bodyOf(now, edits)));
+    (path, now) => send.patch(path, bodyOf(now, edits)));
 }
 
 /**
  * discard deletes a reservation, unless somebody has changed it since the user saw it.
  * @param {Reservation} seen
+ * @param {Sender} send
  */
-export const discard = (seen) => guarded(seen, () => true, {}, (path) => remove(path));
+export const discard = (seen, send) => guarded(seen, () => true, {}, (path) => send.remove(path));

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { env } from "node:process";
+import { test } from "node:test";
+import { get } from "../static/api.js";
+import { labeled, labelsOf } from "../static/labels.js";
+import { routeOf } from "../static/links.js";
+import { merge } from "../static/merge.js";
+import { fakeNode } from "./fakes.js";
+
+test("a merge has the changes of both texts", () => {
+  for (const texts of [ // base, mine, theirs, result
+    ["a|b|c|", "A|b|c|", "a|B|c|", "A|B|c|"],
+    ["a|b|c|d|e|", "A|b|c|d|E|", "a|b|d|e|", "A|b|d|E|"],
+    ["a|", "a|m|", "a|t|", "a|t|m|"],
+    ["- a|", "- a|  m|", "- a|- t|", "- a|  m|- t|"],
+    ["a|", "a|x|", "z|a|x|", "z|a|x|"],
+    ["a|b|c|", "a|m|c|", "a|t|c|d|", "a|m|c|d|"],
+    ["{a: 1, b: 1}|", "{a: 2, b: 1}|", "{a: 1, b: 3}|", "{a: 2, b: 3}|"],
+    ["a: 1|", "a: 2|", "a: 1 # why|", "a: 2 # why|"],
+    ["a: 1|", "a: 1  # why, and how|", "a: 3|", "a: 3  # why, and how|"],
+    ["a: 1|", "a: 2|", "a: 3 # why|", "a: 2 # why|"],
+    ["a: 1 # old|", "a: 2 # old|", "a: 1 # new|", "a: 2 # new|"],
+  ]) {
+    const [base, mine, theirs, want] = texts.map((text) => text.replaceAll("|", "\n"));
+    assert.equal(merge(base, mine, theirs), want);
+  }
+});
+
+test("labels are parsed as people type them", () => {
+  for (const [typed, want] of [
+    ["a=1,b=2", "a=1, b=2"],
+    ["rack=b12; owner=ada", "rack=b12, owner=ada"],
+    ["a=x, left, b=", 'a="x, left", b='],
+    ['a="x; b=y"', 'a="x; b=y"'],
+    ['"k,=" = " \\"q\\" \\\\ ",', '"k,="=" \\"q\\" \\\\ "'],
+  ]) {
+    assert.equal(labelsOf({ labels: labeled(typed) }), want);
+  }
+  assert.throws(() => labeled("dn=ou=lab,dc=example"), /unclear where the label “dn” ends/);
+});
+
+test("a broken escape in the URL stands for itself", () => {
+  assert.equal(routeOf("#/device/100%").rest, "100%");
+  assert.equal(routeOf("#/subnets/10.67.0.0%2F24?pool=1").rest, "10.67.0.0/24");
+});
+
+test("times in the node's sentences are local, and times in the user's data stay", async () => {
+  env.TZ = "Asia/Tokyo";
+  const utc = "until 2027-01-05 21:00:07 UTC";
+  const data = { note: utc, source: utc, labels: { text: utc } };
+  fakeNode(() => ({ advice: [utc], ...data }));
+  assert.deepEqual(await get("/v1/devices"), { advice: ["until 2027-01-06 06:00:07"], ...data });
+});
