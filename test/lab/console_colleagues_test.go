@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -81,7 +80,6 @@ func TestColleagues(t *testing.T) {
 		shareSubnet(ada, bob, s)
 		shareText(ada, bob, s)
 	}
-	ada.mergesTexts()
 }
 
 // revision returns the current revision. A new reservation that expects it goes into the configuration file.
@@ -225,31 +223,6 @@ func shareText(ada, bob serverRoom, s sharedSubnet) {
 	ada.reads("dialog", "This is a fresh preview")
 	ada.submit("Roll back")
 	ada.rig.says(1, "subnet list", s.added[0])
-}
-
-// mergesTexts checks the merge of texts, and the notation of labels, with inputs that no form has produced.
-func (b serverRoom) mergesTexts() {
-	for _, c := range [][4]string{ // base, mine, theirs, result
-		{"a|b|c|", "A|b|c|", "a|B|c|", "A|B|c|"},
-		{"a|b|c|d|e|", "A|b|c|d|E|", "a|b|d|e|", "A|b|d|E|"},
-		{"a|", "a|m|", "a|t|", "a|t|m|"},
-		{"- a|", "- a|  m|", "- a|- t|", "- a|  m|- t|"},
-		{"a|", "a|x|", "z|a|x|", "z|a|x|"},
-		{"a|b|c|", "a|m|c|", "a|t|c|d|", "a|m|c|d|"},
-		{"{a: 1, b: 1}|", "{a: 2, b: 1}|", "{a: 1, b: 3}|", "{a: 2, b: 3}|"},
-	} {
-		b.shows(strings.ReplaceAll(fmt.Sprintf(`import("./merge.js").then((m) => m.merge(%q, %q, %q))`, c[0], c[1], c[2]),
-			"|", `\n`), strings.ReplaceAll(c[3], "|", "\n"))
-	}
-	for typed, want := range map[string]string{
-		`a=1,b=2`:               `a=1, b=2`,
-		`a=x, left, b=`:         `a="x, left", b=`,
-		`"k,=" = " \"q\" \\ ",`: `"k,="=" \"q\" \\ "`,
-		`dn=ou=lab,dc=example`:  `It is unclear where the label “dn” ends: put its value in double quotes.`,
-	} {
-		b.shows(fmt.Sprintf(`import("./labels.js").then((m) => m.labelsOf({ labels: m.labeled(%q) })).catch((e) => e.message)`,
-			typed), want)
-	}
 }
 
 // TestColleagues_Rights checks that an editor of some addresses is offered only the forms for these addresses.

@@ -95,9 +95,10 @@ func TestLostAnswer(t *testing.T) {
 		if line.closed.Load() {
 			b.press("Reserve") // The form begins with a dry run.
 			b.reads("dialog .problem", "This node is not responding. Try again")
-			b.shows(`import("./api.js").then((m) => m.post("/v1/names:retry", {})).catch((e) => e.message.split(".")[0])`,
+			b.shows(`import("./action.js").then((m) => new m.Sender().post("/v1/names:retry"))`+
+				`.catch((e) => e.message.split(".")[0])`,
 				"This node is not responding, so the change was not sent")
 		}
-		b.press("Cancel")
+		b.discard()
 	}
 }

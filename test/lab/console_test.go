@@ -74,6 +74,13 @@ func (b *browser) press(text string) {
 	b.do("press "+text, click(`(//button[text()="`+text+`"])[last()]`))
 }
 
+// discard cancels a form with input, which asks first.
+func (b *browser) discard() {
+	b.t.Helper()
+	b.press("Cancel")
+	b.press("Discard")
+}
+
 // complaints is a script that lists accessibility problems for users with low vision, without a mouse or with
 // a small screen.
 const complaints = `(() => {
@@ -339,7 +346,7 @@ func TestConsole(t *testing.T) {
 	b.picture("preview")
 	b.press("Cancel")
 	b.do("the form again", chromedp.WaitVisible("dialog [name=range]"))
-	b.press("Cancel")
+	b.discard()
 	b.do("an address by keyboard", click(`//a[text()="Address map"]`), chromedp.Focus(".map a"),
 		chromedp.KeyEvent(kb.ArrowDown), chromedp.KeyEvent(kb.ArrowRight))
 	b.picture("map")

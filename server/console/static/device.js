@@ -79,19 +79,21 @@ const shared = (devices) => [...new Map(devices.flatMap((d) => d.shared_addresse
 
 /** @type {(devices: Device[]) => HTMLElement} */
 const choice = (devices) => dense(table("Devices", ["Name", "Addresses", "Status", "Identifier", "-Circuit", "-Last message"], devices.map((d) => [
-  el(d.name ? "a" : "a.mono", { href: deviceOf(d.key) }, d.name || d.key), el("span.mono", {}, addressesOf(d).join(", ")), standingOf(d), d.name && el("span.mono", {}, d.key),
+  el(d.name ? "a" : "a.mono", { href: deviceOf(d.key) }, d.name || d.key), el("span.mono", {}, addressesOf(d).join(", ")), standingOf(d, devices), d.name && el("span.mono", {}, d.key),
   relayValue(latest(d, "circuit_id")), d.last_messages[0]?.summary])));
 
 /**
  * standingOf tells devices with the same name and address apart, such as an old card and its replacement.
- * @param {Device} d
+ * @type {(d: Device, devices: Device[]) => string}
  */
-function standingOf(d) {
-  if (d.blocked.length) return "new: waits for its reserved address";
-  const has = d.leases.some(isBound);
-  if (d.reservations.length) return has ? "has its address, reserved" : "reserved, has no address";
-  if (has) return "has its address, not reserved";
-  return d.leases.length ? "old: had the address" : "has no address";
+function standingOf(d, devices) {
+  /** @type {(next: Device, former: Device) => boolean} */
+  const replaces = (next, former) =>
+    next !== former && next.reservations.some((r) => former.leases.some((l) => l.address === r.address));
+  const state = d.leases.some(isBound) ? "has an address" : "has no address";
+  if (devices.some((other) => replaces(d, other))) return `new: has the reservation, and ${state}`;
+  if (devices.some((other) => replaces(other, d))) return `old: ${state}`;
+  return state;
 }
 
 /**
