@@ -64,7 +64,7 @@ export function keep(place, left, load, draw, { every = 3000, patience = 4000, l
   function doubt(error) {
     if (error) drawn = ""; // failed may replace what was drawn.
     part.doubted = error && !failed?.(error) ? { error, since } : undefined;
-    place.classList.toggle("stale", Boolean(part.doubted));
+    place.classList.toggle("stale", Boolean(part.doubted) && !left.aborted); // failed may have left the page.
   }
 
   function stop() {
