@@ -7,6 +7,7 @@ import ts from "typescript";
 const eslint = new ESLint({ overrideConfigFile: true, overrideConfig: [
   { ignores: ["build/", "bin/"] },
   js.configs.recommended,
+  { files: ["server/console/**/*.js"], rules: { "max-len": ["error", 110] } },
   { languageOptions: { globals: globals.browser }, linterOptions: { reportUnusedDisableDirectives: "error" } },
 ] });
 const linted = await eslint.lintFiles(".");

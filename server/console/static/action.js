@@ -9,13 +9,17 @@ const patience = 10_000; // ms that a node has to show that it is responding
 /** @param {AbortSignal[]} signals */
 function responds(...signals) {
   const signal = AbortSignal.any([...signals, AbortSignal.timeout(patience)]);
-  return fetch("/icon.svg", { method: "HEAD", signal }).then((answer) => answer.ok, () => false);
+  return fetch("/icon.svg", { method: "HEAD", signal }).then(
+    (answer) => answer.ok,
+    () => false);
 }
 
-const unknownOutcome = () => new Refused(504, {
-  message: "Outcome unknown: the change was sent, but no answer has arrived. " +
-    "Check whether the change was made before you repeat it.",
-});
+const unknownOutcome = () =>
+  new Refused(504, {
+    message:
+      "Outcome unknown: the change was sent, but no answer has arrived. " +
+      "Check whether the change was made before you repeat it.",
+  });
 
 /**
  * deliver sends a change, and waits for its answer as long as the node is responding
@@ -27,7 +31,7 @@ async function deliver(method, path, body) {
   let timer = 0;
   /** @type {Promise<null>} */
   const silence = new Promise((resolve) => {
-    timer = setInterval(async () => await responds() || resolve(null), patience);
+    timer = setInterval(async () => (await responds()) || resolve(null), patience);
   });
   const answer = await Promise.race([exchange(method, path, body, { headers }).catch(() => null), silence]);
   clearInterval(timer);

@@ -31,7 +31,10 @@ import { when } from "./times.js";
  * @property {import("./mutes.js").Mute | null} [mute]
  */
 
-/** @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean, arbiter?: {remedy?: string}}} Status */
+/**
+ * @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean,
+ *   arbiter?: {remedy?: string}}} Status
+ */
 
 const shownMax = 5; // rows before the fold
 const every = 700; // ms between an answer and the next request
@@ -50,10 +53,14 @@ export function alarmList(place, left, choose = (all) => all, onlyAlarms = false
   const state = el("p.alarm-state.faint", { role: "status" }, "Asking for alarms…");
   const list = el("ul.alarm-list", { "aria-label": "Alarms" });
   const news = el("p.unseen", { role: "status" }); // Screen readers get only new alarms, and never an age.
-  const more = el("button.plain.alarm-more", { type: "button", hidden: true, onclick: () => {
-    unfolded = !unfolded;
-    draw();
-  } });
+  const more = el("button.plain.alarm-more", {
+    type: "button",
+    hidden: true,
+    onclick: () => {
+      unfolded = !unfolded;
+      draw();
+    },
+  });
   const mutes = el("div", {});
   fill(place, state, list, more, mutes, news);
 
@@ -73,7 +80,11 @@ export function alarmList(place, left, choose = (all) => all, onlyAlarms = false
       rows.delete(key);
     }
     const added = all.filter((a) => !rows.has(keyOf(a)));
-    if (added.length) news.textContent = added.slice(0, shownMax).map((a) => `${severityOf(a)}: ${a.title}.`).join(" ");
+    if (added.length)
+      news.textContent = added
+        .slice(0, shownMax)
+        .map((a) => `${severityOf(a)}: ${a.title}.`)
+        .join(" ");
     all.forEach((a, at) => {
       const row = rows.get(keyOf(a)) ?? alarmRow();
       rows.set(keyOf(a), row);
@@ -90,12 +101,15 @@ export function alarmList(place, left, choose = (all) => all, onlyAlarms = false
     if (hadFocus && document.activeElement !== focused) restoreFocus(place, focused);
   }
 
-  keep(place, left, (signal) => get("/v1/alarms", {}, signal), (answer) => {
-    const idle = el("div", {}, !onlyAlarms && idleMutes(answer.mutes, answer.alarms));
-    if (idle.textContent !== mutes.textContent) fill(mutes, [...idle.childNodes]);
-    alarms = choose(answer.alarms);
-    draw();
-  }, { every });
+  keep(place, left,
+    (signal) => get("/v1/alarms", {}, signal),
+    (answer) => {
+      const idle = el("div", {}, !onlyAlarms && idleMutes(answer.mutes, answer.alarms));
+      if (idle.textContent !== mutes.textContent) fill(mutes, [...idle.childNodes]);
+      alarms = choose(answer.alarms);
+      draw();
+    },
+    { every });
 }
 
 /**
@@ -105,7 +119,8 @@ export function alarmList(place, left, choose = (all) => all, onlyAlarms = false
 export const criticalOf = (alarms) => alarms.filter((a) => severityOf(a) === "critical").length;
 
 /**
- * restoreFocus returns the focus to an element that was moved. If the element is gone, the focus stays in the list.
+ * restoreFocus returns the focus to an element that was moved. If the element is gone, the focus stays in the
+ * list.
  * @param {HTMLElement} place
  * @param {Element | null} was
  */
@@ -115,25 +130,47 @@ function restoreFocus(place, was) {
 }
 
 const keyOf = (/** @type {Alarm} */ a) => `${a.kind} ${a.subject}`;
-export const severityOf = (/** @type {Alarm} */ a) => (a.mute ? "muted" : word(a.severity, "ALARM_SEVERITY_"));
+export const severityOf = (/** @type {Alarm} */ a) =>
+  a.mute ? "muted" : word(a.severity, "ALARM_SEVERITY_");
 
-/** alarmRow creates the row of one alarm. Its elements stay the same, so that an update keeps the focus and the fold. */
+/**
+ * alarmRow creates the row of one alarm. Its elements stay the same, so that an update keeps the focus and
+ * the fold.
+ */
 function alarmRow() {
-  const [symbol, severity, title] = [el("span", { "aria-hidden": "true" }), el("span", {}), el("span.alarm-title", {})];
+  const [symbol, severity, title] = [
+    el("span", { "aria-hidden": "true" }),
+    el("span", {}),
+    el("span.alarm-title", {}),
+  ];
   const [devices, age] = [el("span.alarm-devices", {}), el("time.alarm-age", {})];
   const [body, client, button] = [el("div", {}), el("a.mono", {}), el("a.alarm-button", {})];
   const last = el("p", {}, "Last device: ", client);
-  const [page, muting] = [el("a", { target: "_blank" }, "Manual"), el("button", { type: "button", hidden: !may("ROLE_OPERATOR", true) })];
+  const [page, muting] = [
+    el("a", { target: "_blank" }, "Manual"),
+    el("button", { type: "button", hidden: !may("ROLE_OPERATOR", true) }),
+  ];
   const start = el("span.unseen", {});
-  const summary = el("summary", {}, el("span.alarm-severity", {}, symbol, " ", severity), " ", title, " ", devices, " ", age, start);
-  const item = el("li", {}, el("details", {}, summary, el("div.alarm-body", {}, body, last, el("p.row", {}, muting, page))), button);
+  const summary = el("summary", {},
+    el("span.alarm-severity", {}, symbol, " ", severity),
+    " ",
+    title,
+    " ",
+    devices,
+    " ",
+    age,
+    start);
+  const item = el("li", {},
+    el("details", {}, summary, el("div.alarm-body", {}, body, last, el("p.row", {}, muting, page))),
+    button);
   /**
    * @param {Alarm} a
    * @param {Status} status
    */
   function show(a, status) {
     const [label, link] = actionOf(a);
-    if (link === location.hash && !button.hidden) item.firstElementChild?.setAttribute("open", ""); // This page is the place of the remedy.
+    // This page is the place of the remedy.
+    if (link === location.hash && !button.hidden) item.firstElementChild?.setAttribute("open", "");
     button.hidden = link === location.hash;
     item.className = severityOf(a) + (a.cause ? " caused" : "");
     write(muting, a.mute ? "Unmute…" : "Mute…");
@@ -144,7 +181,8 @@ function alarmRow() {
     write(title, a.title);
     write(devices, a.device_count == null ? "" : many(a.device_count, "device"));
     write(age, a.age ? (a.may_be_older ? "> " : "") + span(a.age).split(" ", 2).join(" ") : "");
-    // A screen reader announces each change of the focused element's name, so the name has the start instead of the age.
+    // A screen reader announces each change of the focused element's name, so the name has the start instead
+    // of the age.
     const since = a.start_time ? `since ${when(a.start_time)}${a.may_be_older ? " or earlier" : ""}` : "";
     write(start, since);
     age.setAttribute("aria-hidden", "true");
@@ -167,7 +205,11 @@ function alarmRow() {
  * @returns {[string, string]}
  */
 function actionOf(a) {
-  if (a.suggested_prefix && may("ROLE_EDITOR", true)) return ["Add subnet…", newSubnet({ suggested_prefix: a.suggested_prefix, link_address: a.link_address ?? "" })];
+  if (a.suggested_prefix && may("ROLE_EDITOR", true))
+    return [
+      "Add subnet…",
+      newSubnet({ suggested_prefix: a.suggested_prefix, link_address: a.link_address ?? "" }),
+    ];
   if (a.kind === "quorum_lost") return ["Show nodes", "#/nodes"];
   if (a.address) return ["Show device", deviceOf(a.address)];
   if (a.kind === "no_open_pool" && a.client) return ["Show device", deviceOf(a.client)];
@@ -184,12 +226,25 @@ function actionOf(a) {
  * @param {Status} status
  */
 function detailsOf(a, status) {
-  const text = a.subject === "recovery" && status.recovery ? capitalised(status.recovery) : a.kind === "quorum_lost" ? capitalised(a.text) : `${a.subject}: ${a.text}`;
+  const text =
+    a.subject === "recovery" && status.recovery
+      ? capitalised(status.recovery)
+      : a.kind === "quorum_lost"
+        ? capitalised(a.text)
+        : `${a.subject}: ${a.text}`;
   return [
     el("p", {}, text),
-    Number(a.device_count) > 0 && el("p", {}, el("a", { href: devicesOf({ state: "without_address", subnet: a.subnet }) }, "List the devices without an address")),
-    a.mute && el("p", {}, el("b", {}, `Muted by ${a.mute.author} until ${when(a.mute.end_time)}: `), a.mute.reason),
-    a.remedy && el("p", {}, el("b", {}, "What to do: "), a.kind === "quorum_lost" && status.arbiter?.remedy ? a.remedy : capitalised(a.remedy)),
+    Number(a.device_count) > 0 &&
+      el("p", {},
+        el("a",
+          { href: devicesOf({ state: "without_address", subnet: a.subnet }) },
+          "List the devices without an address")),
+    a.mute &&
+      el("p", {}, el("b", {}, `Muted by ${a.mute.author} until ${when(a.mute.end_time)}: `), a.mute.reason),
+    a.remedy &&
+      el("p", {},
+        el("b", {}, "What to do: "),
+        a.kind === "quorum_lost" && status.arbiter?.remedy ? a.remedy : capitalised(a.remedy)),
     a.kind === "quorum_lost" && !status.arbiter?.remedy && withoutQuorum(status),
   ];
 }
@@ -199,11 +254,21 @@ function detailsOf(a, status) {
  * @param {Status} status
  */
 const withoutQuorum = ({ can_take_over: canTakeOver, rebuild_commands: commands = [] }) => [
-  el("p", {}, "Starting the nodes loses no data. Check the other machines first: if they still serve clients, only this node is cut off."),
-  canTakeOver && el("p", {}, "If the other half of the nodes cannot be started, this half can take over. Run ", el("code", {}, "dhcpctl cluster take-over"),
-    " as root on this node, and never on both sides."),
+  el("p", {},
+    "Starting the nodes loses no data. Check the other machines first: if they still serve clients, only " +
+      "this node is cut off."),
+  canTakeOver &&
+    el("p", {},
+      "If the other half of the nodes cannot be started, this half can take over. Run ",
+      el("code", {}, "dhcpctl cluster take-over"),
+      " as root on this node, and never on both sides."),
   commands.length > 0 && [
-    el("p", {}, "Only if the majority is lost permanently, create a new cluster from one surviving node. If several have survived, stop the others, and use the " +
-      "node whose last log entry has the highest term or, if the terms are equal, the highest index. To use this node, run these commands on it as root:"),
-    el("pre", {}, commands.join("\n")), el("p", {}, "Then join new nodes with empty data folders. None of the old nodes may run again.")],
+    el("p", {},
+      "Only if the majority is lost permanently, create a new cluster from one surviving node. If several " +
+        "have survived, stop the others, and use the " +
+        "node whose last log entry has the highest term or, if the terms are equal, the highest index. To " +
+        "use this node, run these commands on it as root:"),
+    el("pre", {}, commands.join("\n")),
+    el("p", {}, "Then join new nodes with empty data folders. None of the old nodes may run again."),
+  ],
 ];

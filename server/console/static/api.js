@@ -41,7 +41,10 @@ export class Refused extends Error {
 
 /** @param {{field: string, description: string}} violation */
 function complaintOf({ field, description }) {
-  const last = field.slice(field.lastIndexOf(".") + 1).replace(/\[.*/, "").replaceAll("-", "_");
+  const last = field
+    .slice(field.lastIndexOf(".") + 1)
+    .replace(/\[.*/, "")
+    .replaceAll("-", "_");
   return {
     field: field.startsWith("options.") ? field : last,
     description: description.startsWith(field + ": ") ? description.slice(field.length + 2) : description,

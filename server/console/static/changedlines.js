@@ -20,6 +20,9 @@ export function changedLines(before, after) {
   /** @type {(mark: string, kind: string, list: string[]) => HTMLElement[]} */
   const lines = (mark, kind, list) =>
     list.slice(first, list.length - last).map((line) => el(kind, {}, `${mark} ${line}\n`));
-  return el("pre.changed", { tabindex: 0, "aria-label": "Changed lines of the configuration" },
-    first > 0 && `  ${now[first - 1]}\n`, lines("-", "del", old), lines("+", "ins", now));
+  return el("pre.changed",
+    { tabindex: 0, "aria-label": "Changed lines of the configuration" },
+    first > 0 && `  ${now[first - 1]}\n`,
+    lines("-", "del", old),
+    lines("+", "ins", now));
 }

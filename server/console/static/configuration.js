@@ -1,4 +1,5 @@
-// The configuration page: edit the configuration, compare it with the active revision, apply it, and roll it back.
+// The configuration page: edit the configuration, compare it with the active revision, apply it, and roll it
+// back.
 import { hasStatus, known, may, me, orMissing, Refused } from "./api.js";
 import { ask } from "./dialog.js";
 import { el, fill, many, person, word } from "./dom.js";
@@ -40,7 +41,9 @@ let draft;
 export const hasDraft = () => Boolean(draft);
 
 /** forget discards the draft, for example when the user logs out. */
-export const forget = () => { draft = undefined; };
+export const forget = () => {
+  draft = undefined;
+};
 
 /** @type {import("./links.js").Page} */
 export function configuration(place, _, __, left) {
@@ -59,12 +62,24 @@ export function configuration(place, _, __, left) {
   const trying = el("button", { onclick: unlock }, "Try changes without saving");
   const locked = !mayChange && !draft;
   editor.lock(locked);
-  place.append(el("div.row.bar", {}, state, locked ? trying : previewing), answer, editor.element,
+  place.append(
+    el("div.row.bar", {}, state, locked ? trying : previewing),
+    answer,
+    editor.element,
     mayChange ? "" : whyNot(),
-    el("p.faint", {}, "In the manual: ", manual("configuration.md", "all keys"), ", ",
-      manual("options.md", "DHCP options"), ", ", manual("operations/classes.md", "classes"), "."),
-    el("h2", {}, "History"), past);
-  keepRevisions(past, left, { show: sheet.show, rollBack: mayChange ? (r) => rollBack(r, sheet) : undefined });
+    el("p.faint", {}, "In the manual: ",
+      manual("configuration.md", "all keys"),
+      ", ",
+      manual("options.md", "DHCP options"),
+      ", ",
+      manual("operations/classes.md", "classes"),
+      "."),
+    el("h2", {}, "History"),
+    past);
+  keepRevisions(past, left, {
+    show: sheet.show,
+    rollBack: mayChange ? (r) => rollBack(r, sheet) : undefined,
+  });
 }
 
 /**
@@ -89,12 +104,16 @@ function sheetOf(state, left) {
     const { revision, author, create_time: time } = text.base;
     const later = revision !== inForce.revision && inForce.revision;
     if (draft) {
-      fill(state, "Your changes", revision && ` to revision ${revision}`, " are not applied yet. ",
+      fill(state, "Your changes",
+        revision && ` to revision ${revision}`,
+        " are not applied yet. ",
         later && `Revision ${later} is in force. `,
         el("button.plain", { onclick: () => show(inForce) }, "Discard"));
     } else if (revision) {
-      fill(state, `Revision ${revision}, ${later ? "not " : ""}in force` +
-        (author ? `, by ${person(author)?.textContent}` : "") + (time ? `, ${when(time)}` : ""));
+      fill(state,
+        `Revision ${revision}, ${later ? "not " : ""}in force` +
+          (author ? `, by ${person(author)?.textContent}` : "") +
+          (time ? `, ${when(time)}` : ""));
     } else {
       fill(state, "There is no configuration yet, so no client is served.");
     }
@@ -115,12 +134,16 @@ function sheetOf(state, left) {
       scrollTo(0, 0);
       editor.go({ line: 1, column: 1 });
     };
-    return draft ? ask("Discard your changes?", lost(), "Discard", load, true) : perform("Loading the text…", load);
+    return draft
+      ? ask("Discard your changes?", lost(), "Discard", load, true)
+      : perform("Loading the text…", load);
   }
 
   const load = async (/** @type {AbortSignal} */ signal) => {
     // A text can have megabytes, so it is loaded only after a new revision.
-    const { revisions: [newest] } = await known("/v1/config/revisions", {}, signal);
+    const {
+      revisions: [newest],
+    } = await known("/v1/config/revisions", {}, signal);
     if (newest?.revision === inForce.revision) return inForce;
     return (await orMissing(known("/v1/config", {}, signal))).revision ?? {};
   };
@@ -145,59 +168,75 @@ function sheetOf(state, left) {
  * check shows the preview of the editor's text, or its errors in answer.
  * @type {(sheet: ReturnType<typeof sheetOf>, answer: HTMLElement) => Promise<void>}
  */
-const check = (sheet, answer) => perform("Checking the text…", async () => {
-  const mayChange = may("ROLE_EDITOR", true);
-  const { base, chosen } = sheet.text();
-  /** @type {import("./rebase.js").Request} */
-  const request = { source: sheet.editor.text(), name: fileName };
-  fill(answer);
-  sheet.editor.mark([]);
-  const diff = await compared(request).catch((e) => complain(answer, e, sheet.editor));
-  if (!diff) return undefined;
-  const overtaken = !chosen && diff.base_revision === base.revision && diff.revision !== base.revision;
-  const change = overtaken ? await rebased(request, base.revision) : { request, diff };
-  const notice = `Revision ${change.diff.revision} was applied while you were editing. Its changes stay, unless they are listed below.`;
-  return () => preview({
-    ...change,
-    title: mayChange ? "Apply this configuration to all nodes?" : "Preview",
-    action: mayChange ? "Apply" : "",
-    note: [overtaken && el("p", {}, notice), !mayChange && whyNot()],
-    async apply(fields, send) {
-      const { revision, unchanged } = await send.post("/v1/config:apply", { ...change.request, ...fields });
-      sheet.applied();
-      return unchanged ? "Nothing was changed." : `Revision ${revision} is in force.`;
-    },
+const check = (sheet, answer) =>
+  perform("Checking the text…", async () => {
+    const mayChange = may("ROLE_EDITOR", true);
+    const { base, chosen } = sheet.text();
+    /** @type {import("./rebase.js").Request} */
+    const request = { source: sheet.editor.text(), name: fileName };
+    fill(answer);
+    sheet.editor.mark([]);
+    const diff = await compared(request).catch((e) => complain(answer, e, sheet.editor));
+    if (!diff) return undefined;
+    const overtaken = !chosen && diff.base_revision === base.revision && diff.revision !== base.revision;
+    const change = overtaken ? await rebased(request, base.revision) : { request, diff };
+    const notice =
+      `Revision ${change.diff.revision} was applied while you were editing. Its changes stay, ` +
+      `unless they are listed below.`;
+    return () =>
+      preview({
+        ...change,
+        title: mayChange ? "Apply this configuration to all nodes?" : "Preview",
+        action: mayChange ? "Apply" : "",
+        note: [overtaken && el("p", {}, notice), !mayChange && whyNot()],
+        async apply(fields, send) {
+          const { revision, unchanged } = await send.post("/v1/config:apply", {
+            ...change.request,
+            ...fields,
+          });
+          sheet.applied();
+          return unchanged ? "Nothing was changed." : `Revision ${revision} is in force.`;
+        },
+      });
   });
-});
 
 /** @type {(r: Message, sheet: ReturnType<typeof sheetOf>) => Promise<void>} */
-const rollBack = (r, sheet) => perform("Preparing the preview…", async () => {
-  const request = { rollback_revision: r.revision };
-  // The errors of an old revision are not marked, because the editor has another text.
-  const diff = await compared(request).catch((e) => {
-    throw hasStatus(e, 400) ? new Error([e.message, ...e.fields.map((f) => f.description)].join("\n")) : e;
+const rollBack = (r, sheet) =>
+  perform("Preparing the preview…", async () => {
+    const request = { rollback_revision: r.revision };
+    // The errors of an old revision are not marked, because the editor has another text.
+    const diff = await compared(request).catch((e) => {
+      throw hasStatus(e, 400) ? new Error([e.message, ...e.fields.map((f) => f.description)].join("\n")) : e;
+    });
+    return () =>
+      preview({
+        request,
+        diff,
+        title: `Roll back to revision ${r.revision}?`,
+        action: "Roll back",
+        note: [
+          el("p", {}, "The old configuration is applied to all nodes at once, as a new revision."),
+          draft && lost(),
+        ],
+        async apply(fields, send) {
+          const { revision } = await send.post("/v1/config:rollback", { revision: r.revision, ...fields });
+          sheet.applied();
+          return `Revision ${r.revision} is in force again, as revision ${revision}.`;
+        },
+      });
   });
-  return () => preview({
-    request,
-    diff,
-    title: `Roll back to revision ${r.revision}?`,
-    action: "Roll back",
-    note: [el("p", {}, "The old configuration is applied to all nodes at once, as a new revision."), draft && lost()],
-    async apply(fields, send) {
-      const { revision } = await send.post("/v1/config:rollback", { revision: r.revision, ...fields });
-      sheet.applied();
-      return `Revision ${r.revision} is in force again, as revision ${revision}.`;
-    },
-  });
-});
 
-const whyNot = () => el("p.faint", {}, may("ROLE_EDITOR") ? "You cannot apply a configuration, because your account is restricted to subnets."
-  : `To apply a configuration, you need the editor role. Your role is ${word(me.role, "ROLE_")}.`);
+const whyNot = () =>
+  el("p.faint", {},
+    may("ROLE_EDITOR")
+      ? "You cannot apply a configuration, because your account is restricted to subnets."
+      : `To apply a configuration, you need the editor role. Your role is ${word(me.role, "ROLE_")}.`);
 
 const lost = () => el("p.warn", {}, "Your changes are not applied, and will be lost.");
 
 /**
- * complain shows the problems of an invalid text above the editor, marks their lines, and puts the cursor on the first. It throws any other error.
+ * complain shows the problems of an invalid text above the editor, marks their lines, and puts the cursor on
+ * the first. It throws any other error.
  * @type {(answer: HTMLElement, e: Error, editor: Editor) => undefined}
  */
 function complain(answer, e, editor) {
@@ -206,9 +245,17 @@ function complain(answer, e, editor) {
   const problems = details.find((d) => d["@type"]?.endsWith(".ConfigProblems"))?.problems ?? [];
   if (!problems.length) throw e;
   const placed = problems.filter((p) => p.line);
-  fill(answer, el("div.verdict.is-bad", { role: "alert" }, el("strong", {}, `The text has ${many(problems.length, "error")}, so it cannot be applied.`),
-    el("ul.errors", {}, problems.map((p) => el("li", {}, p.line > 0 && el("button.plain", { onclick: () => editor.go(p) }, `Line ${p.line}, column ${p.column}`),
-      " ", p.path && `${p.path}: `, p.text)))));
+  fill(answer,
+    el("div.verdict.is-bad", { role: "alert" },
+      el("strong", {}, `The text has ${many(problems.length, "error")}, so it cannot be applied.`),
+      el("ul.errors", {},
+        problems.map((p) =>
+          el("li", {},
+            p.line > 0 &&
+              el("button.plain", { onclick: () => editor.go(p) }, `Line ${p.line}, column ${p.column}`),
+            " ",
+            p.path && `${p.path}: `,
+            p.text)))));
   editor.mark(placed);
   if (placed.length) editor.go(placed[0]);
   scrollTo(0, 0);

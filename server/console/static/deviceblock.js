@@ -1,4 +1,5 @@
-// Blocking a device, the list of blocked devices, and the way back. The node writes the change, and says what it means.
+// Blocking a device, the list of blocked devices, and the way back. The node writes the change, and says what
+// it means.
 import { all, consult, may } from "./api.js";
 import { ask } from "./dialog.js";
 import { el, field } from "./dom.js";
@@ -20,7 +21,10 @@ import { view } from "./view.js";
  * @property {string} name
  */
 
-/** @typedef {{key: string, name: string, hardware_address: string, duid: string, block?: Block}} Device A Device of the API. */
+/**
+ * @typedef {{key: string, name: string, hardware_address: string, duid: string, block?: Block}} Device A
+ *   Device of the API.
+ */
 
 const mayBlock = () => may("ROLE_EDITOR", true);
 
@@ -43,7 +47,11 @@ async function drafted(request, name, action) {
     note: draft.notes.map((note) => el("p", {}, note)),
     redraft: () => drafted(request, name, action),
     async apply(fields, send) {
-      await send.post("/v1/config:apply", { ...change.request, ...fields, comment: fields.comment || draft.comment });
+      await send.post("/v1/config:apply", {
+        ...change.request,
+        ...fields,
+        comment: fields.comment || draft.comment,
+      });
       return `${name} was ${action.toLowerCase()}ed.`;
     },
   };
@@ -55,8 +63,10 @@ async function drafted(request, name, action) {
  */
 function block(d) {
   const name = d.name || d.key;
-  const content = [el("p", {}, "No node will answer this device."),
-    field("reason", { maxlength: 200, example: "unknown router in room 12" }, "Reason")];
+  const content = [
+    el("p", {}, "No node will answer this device."),
+    field("reason", { maxlength: 200, example: "unknown router in room 12" }, "Reason"),
+  ];
   return ask(`Block ${name}`, content, "Preview", async ({ reason }) => {
     const change = await drafted({ device: d.key, reason }, name, "Block");
     return () => preview(change);
@@ -65,10 +75,11 @@ function block(d) {
 
 /** @type {(b: Block, name: string) => HTMLElement | false} */
 function unblockButton(b, name) {
-  const onclick = () => perform("Preparing the preview…", async () => {
-    const change = await drafted({ device: b.class, unblock: true }, name, "Unblock");
-    return () => preview(change);
-  });
+  const onclick = () =>
+    perform("Preparing the preview…", async () => {
+      const change = await drafted({ device: b.class, unblock: true }, name, "Unblock");
+      return () => preview(change);
+    });
   return mayBlock() && el("button", { "aria-label": `Unblock ${name}`, onclick }, "Unblock…");
 }
 
@@ -89,8 +100,13 @@ const identifiersOf = (b) => [...b.hardware_addresses, ...b.duids.map((duid) => 
  * blockNotice says that a device is blocked, and why.
  * @param {Block} b
  */
-export const blockNotice = (b) => el("div.problem.device-block", {}, el("p", {}, el("strong", {}, "This device is blocked"), b.reason ? [": ", el("bdi", {}, b.reason)] : "."),
-  el("p", {}, "No node answers ", el("span.mono", {}, identifiersOf(b).join(", ")), ". ", el("a", { href: "#/blocked" }, "All blocked devices")));
+export const blockNotice = (b) =>
+  el("div.problem.device-block", {},
+    el("p", {}, el("strong", {}, "This device is blocked"), b.reason ? [": ", el("bdi", {}, b.reason)] : "."),
+    el("p", {}, "No node answers ",
+      el("span.mono", {}, identifiersOf(b).join(", ")),
+      ". ",
+      el("a", { href: "#/blocked" }, "All blocked devices")));
 
 /**
  * blockedDevices shows the list of blocked devices.
@@ -98,10 +114,22 @@ export const blockNotice = (b) => el("div.problem.device-block", {}, el("p", {},
  */
 export function blockedDevices(place, _, __, left) {
   const body = el("div.device-block", {});
-  const cellsOf = (/** @type {Block} */ b) => [el(b.name ? "a" : "a.mono", { href: deviceOf(b.key) }, el("bdi", {}, b.name || b.key)),
-    el("span.mono", {}, identifiersOf(b).join(", ")), el("bdi", {}, b.reason), unblockButton(b, b.name || b.key)];
-  place.append(body, el("p.faint", {}, "To block a device, find it in the search field at the top. ", manual("operations/classes.md#blocking-a-device", "What a block means")));
-  view(body, left, (signal) => all("/v1/devices:blocks", "blocks", {}, signal), (blocks) =>
-    table("Blocked devices", ["Name", "Identifiers", "Reason", ""], blocks, "No device is blocked.",
-      { noun: "device", cellsOf }));
+  const cellsOf = (/** @type {Block} */ b) => [
+    el(b.name ? "a" : "a.mono", { href: deviceOf(b.key) }, el("bdi", {}, b.name || b.key)),
+    el("span.mono", {}, identifiersOf(b).join(", ")),
+    el("bdi", {}, b.reason),
+    unblockButton(b, b.name || b.key),
+  ];
+  place.append(body,
+    el("p.faint", {},
+      "To block a device, find it in the search field at the top. ",
+      manual("operations/classes.md#blocking-a-device", "What a block means")));
+  view(body, left,
+    (signal) => all("/v1/devices:blocks", "blocks", {}, signal),
+    (blocks) =>
+      table("Blocked devices", ["Name", "Identifiers", "Reason", ""], blocks, "No device is blocked.", {
+        noun: "device",
+        cellsOf,
+      }),
+  );
 }

@@ -96,7 +96,8 @@ class Dialog {
       this.edited ||= target instanceof Element && !target.matches("[type=search], [type=checkbox]");
       if (this.discarding) this.say();
     };
-    this.form.onclick = ({ target }) => { // A link must not replace the page below the form.
+    this.form.onclick = ({ target }) => {
+      // A link must not replace the page below the form.
       if (target instanceof Element) target.closest("a[href]")?.setAttribute("target", "_blank");
     };
     this.element.oncancel = (event) => {
@@ -194,7 +195,9 @@ class Dialog {
     const others = markFields(this.form, fields);
     const further = others.filter((text) => text && !error.message.includes(text));
     const general = others.length > 0 || fields.length === 0;
-    this.say(general && problem(error), further.map((text) => el("p", {}, text)));
+    this.say(
+      general && problem(error),
+      further.map((text) => el("p", {}, text)));
     /** @type {HTMLElement} */ (this.form.querySelector("[aria-invalid]") ?? this.yes).focus();
   }
 }

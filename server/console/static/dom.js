@@ -4,9 +4,11 @@ import { when } from "./times.js";
 /** @typedef {import("./api.js").Message} Message */
 
 /**
- * el creates an element: el("a.mono", {href: "#/"}, "text", child). Attributes and children that are null or false are omitted.
+ * el creates an element: el("a.mono", {href: "#/"}, "text", child). Attributes and children that are null or
+ * false are omitted.
  * @type {<N extends string>(name: N, attributes?: Record<string, unknown>, ...children: unknown[]) =>
- *   (N extends `${infer T}.${string}` ? T : N) extends infer T extends keyof HTMLElementTagNameMap ? HTMLElementTagNameMap[T] : HTMLElement}
+ *   (N extends `${infer T}.${string}` ? T : N) extends infer T extends keyof HTMLElementTagNameMap ?
+ *   HTMLElementTagNameMap[T] : HTMLElement}
  */
 export function el(name, attributes, ...children) {
   const [tag, ...classes] = name.split(".");
@@ -26,7 +28,8 @@ const nodesOf = (children) => children.flat(Infinity).filter((c) => c != null &&
 
 /**
  * svg creates an SVG element.
- * @type {<N extends keyof SVGElementTagNameMap>(name: N, attributes: Record<string, unknown>, ...children: (Node | string)[]) => SVGElementTagNameMap[N]}
+ * @type {<N extends keyof SVGElementTagNameMap>(name: N, attributes: Record<string, unknown>,
+ *   ...children: (Node | string)[]) => SVGElementTagNameMap[N]}
  */
 export function svg(name, attributes, ...children) {
   const e = document.createElementNS("http://www.w3.org/2000/svg", name);
@@ -38,7 +41,8 @@ export function svg(name, attributes, ...children) {
 const reachable = "a[href], button, input, select, textarea, summary, [tabindex]";
 
 /** @param {Element} e */
-const nameOf = (e) => [e.tagName, e.getAttribute("href") ?? e.ariaLabel ?? e.getAttribute("name") ?? e.textContent].join();
+const nameOf = (e) =>
+  [e.tagName, e.getAttribute("href") ?? e.ariaLabel ?? e.getAttribute("name") ?? e.textContent].join();
 
 /** @type {(within: ParentNode, selector: string) => HTMLElement[]} */
 const allIn = (within, selector) => /** @type {HTMLElement[]} */ ([...within.querySelectorAll(selector)]);
@@ -79,8 +83,12 @@ function selectionIn(e) {
   const selection = getSelection();
   if (!selection || selection.isCollapsed || !e.contains(selection.anchorNode)) return () => {};
   const { anchorNode, anchorOffset, focusNode, focusOffset } = selection;
-  const twinsOf = (/** @type {Node | null} */ node) => textsIn(e).filter((t) => t.nodeValue === node?.nodeValue);
-  const ends = [anchorNode, focusNode].map((node) => ({ node, at: twinsOf(node).findIndex((t) => t === node) }));
+  const twinsOf = (/** @type {Node | null} */ node) =>
+    textsIn(e).filter((t) => t.nodeValue === node?.nodeValue);
+  const ends = [anchorNode, focusNode].map((node) => ({
+    node,
+    at: twinsOf(node).findIndex((t) => t === node),
+  }));
   return () => {
     const [anchor, focus] = ends.map(({ node, at }) => twinsOf(node)[at]);
     if (anchor && focus) selection.setBaseAndExtent(anchor, anchorOffset, focus, focusOffset);
@@ -96,18 +104,21 @@ export function fill(e, ...children) {
   const was = document.activeElement;
   const at = e.contains(was) ? allIn(e, reachable).findIndex((other) => other === was) : -1;
   const reselect = selectionIn(e);
-  const foldOf = (/** @type {Element} */ details) => details.getAttribute("data-key") ?? details.firstChild?.textContent;
+  const foldOf = (/** @type {Element} */ details) =>
+    details.getAttribute("data-key") ?? details.firstChild?.textContent;
   const opened = new Set(allIn(e, "details[open]").map(foldOf));
   const scrolled = allIn(e, ".scroll").map((table) => table.scrollLeft);
   e.replaceChildren(...nodesOf(children));
-  for (const details of allIn(e, "details")) if (opened.has(foldOf(details))) details.setAttribute("open", "");
+  for (const details of allIn(e, "details"))
+    if (opened.has(foldOf(details))) details.setAttribute("open", "");
   allIn(e, ".scroll").forEach((table, i) => scrolled[i] && table.scrollTo(scrolled[i], 0));
   if (at >= 0) refocus(was, e, allIn(e, reachable)[at]);
   reselect();
 }
 
 /**
- * write sets the text of an element only if it differs, so that a selection survives and a screen reader does not repeat it.
+ * write sets the text of an element only if it differs, so that a selection survives and a screen reader does
+ * not repeat it.
  * @type {(e: Element, text: string) => void}
  */
 export function write(e, text) {
@@ -120,15 +131,22 @@ export function write(e, text) {
  */
 export function facts(pairs) {
   const shown = pairs.filter(([, value]) => value !== "" && value != null && value !== false);
-  return el("dl.facts", {}, shown.map(([name, value]) => [el("dt", {}, name), el("dd", {}, value)]));
+  return el("dl.facts", {},
+    shown.map(([name, value]) => [el("dt", {}, name), el("dd", {}, value)]));
 }
 
 /**
- * quorumClass returns the CSS class for the quorum: bad without a quorum, warn if one more failure would lose it, otherwise good.
+ * quorumClass returns the CSS class for the quorum: bad without a quorum, warn if one more failure would lose
+ * it, otherwise good.
  * @type {(status: Message) => string}
  */
-export const quorumClass = (status) => (!status.has_quorum ? "bad" : (status.failure_tolerance > 0 || status.arbiter?.ready) &&
-  !status.losses?.some((/** @type {Message} */ l) => l.node && l.subnets?.length > 0) ? "good" : "warn");
+export const quorumClass = (status) =>
+  !status.has_quorum
+    ? "bad"
+    : (status.failure_tolerance > 0 || status.arbiter?.ready) &&
+        !status.losses?.some((/** @type {Message} */ l) => l.node && l.subnets?.length > 0)
+      ? "good"
+      : "warn";
 
 /**
  * problem creates an inline error message.
@@ -137,15 +155,16 @@ export const quorumClass = (status) => (!status.has_quorum ? "bad" : (status.fai
 export const problem = (e) => el("p.problem", { role: "alert" }, typeof e === "string" ? e : e.message);
 
 /**
- * field creates an input with its label above it. The attribute example becomes a hint below the input. A placeholder is only for the value that applies
- * if the input stays empty, because users take it for a value.
+ * field creates an input with its label above it. The attribute example becomes a hint below the input. A
+ * placeholder is only for the value that applies if the input stays empty, because users take it for a value.
  * @type {(name: string, attributes: Record<string, unknown>, title: string) => HTMLLabelElement}
  */
-export const field = (name, { example, ...attributes }, title) => el("label", {}, title, el("input", { name, autocomplete: "off", ...attributes }), exampleHint(example));
+export const field = (name, { example, ...attributes }, title) =>
+  el("label", {}, title, el("input", { name, autocomplete: "off", ...attributes }), exampleHint(example));
 
 /** @type {(example: unknown) => HTMLElement | ""} */
 export const exampleHint = (example) =>
-  (example ? el("span.hint.example", {}, "Example: ", el("span", {}, example)) : "");
+  example ? el("span.hint.example", {}, "Example: ", el("span", {}, example)) : "";
 
 /**
  * lines creates a multi-line input with its label.
@@ -188,7 +207,12 @@ export function span(seconds) {
  * ago shows a time relative to now, as in "5 min ago" or "in 2 h". Its tooltip has the exact time.
  * @type {(time?: string) => HTMLElement | ""}
  */
-export const ago = (text) => (text ? el("time.relative.tight", { datetime: text, title: when(text, true), "data-sort": Date.parse(text) }, relative(text)) : "");
+export const ago = (text) =>
+  text
+    ? el("time.relative.tight",
+        { datetime: text, title: when(text, true), "data-sort": Date.parse(text) },
+        relative(text))
+    : "";
 
 /** @type {(time: string) => string} */
 function relative(text) {
@@ -206,7 +230,10 @@ export function renewTimes() {
  * person returns the author of a change without the way in which the author has connected.
  * @type {(author?: string) => HTMLElement | null}
  */
-export const person = (author) => (author ? el("span", { title: author }, author.replace(/ via (socket|init)( as console$|(?= as )|$)/, "")) : null);
+export const person = (author) =>
+  author
+    ? el("span", { title: author }, author.replace(/ via (socket|init)( as console$|(?= as )|$)/, ""))
+    : null;
 
 /** @type {(n: number | string) => string} */
 export const count = (n) => Number(n).toLocaleString("en").replaceAll(",", "\u202f");
@@ -221,4 +248,5 @@ export const many = (n, thing) => `${count(n)} ${thing}${Number(n) === 1 ? "" : 
  * word returns an enum name in lower case without its prefix: LEASE_STATUS_BOUND becomes bound.
  * @type {(constant: string | undefined, prefix: string) => string}
  */
-export const word = (constant, prefix) => (constant ?? "").replace(prefix, "").toLowerCase().replaceAll("_", " ");
+export const word = (constant, prefix) =>
+  (constant ?? "").replace(prefix, "").toLowerCase().replaceAll("_", " ");

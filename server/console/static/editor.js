@@ -1,9 +1,12 @@
-// The editor of the configuration. It is a real textarea with invisible letters, so undo, selection and screen readers work as usual. The line numbers
-// and the highlighted text are drawn behind it, and only for the lines in view, so the size of the file hardly matters.
+// The editor of the configuration. It is a real textarea with invisible letters, so undo, selection and
+// screen readers work as usual. The line numbers and the highlighted text are drawn behind it, and only for
+// the lines in view, so the size of the file hardly matters.
 import { el } from "./dom.js";
 import { scanner } from "./yaml.js";
 
-/** @typedef {{line: number, column: number, path: string, text: string}} Problem A ConfigProblem of the API. */
+/**
+ * @typedef {{line: number, column: number, path: string, text: string}} Problem A ConfigProblem of the API.
+ */
 
 const context = 60; // lines above the view that are scanned, to find a block or a bracket that is still open
 
@@ -14,8 +17,16 @@ const context = 60; // lines above the view that are scanned, to find a block or
 export function newEditor(written) {
   const numbers = el("div.numbers", { "aria-hidden": "true" });
   const code = el("div", {});
-  const area = el("textarea", { "aria-label": "Configuration", spellcheck: "false", wrap: "off", autocapitalize: "off", autocomplete: "off", autocorrect: "off" });
-  const element = el("div.editor", {}, numbers, el("div.sheet", {}, el("div.code", { "aria-hidden": "true" }, code), area));
+  const area = el("textarea", {
+    "aria-label": "Configuration",
+    spellcheck: "false",
+    wrap: "off",
+    autocapitalize: "off",
+    autocomplete: "off",
+    autocorrect: "off",
+  });
+  const element = el("div.editor", {}, numbers,
+    el("div.sheet", {}, el("div.code", { "aria-hidden": "true" }, code), area));
   let lines = [""];
   /** @type {Problem[]} */
   let marked = [];
@@ -23,7 +34,8 @@ export function newEditor(written) {
 
   const draw = () => {
     if (!area.isConnected) return;
-    numbers.style.setProperty("--digits", String(Math.max(3, String(lines.length).length))); // This comes first, because it resizes the textarea.
+    // This comes first, because it resizes the textarea.
+    numbers.style.setProperty("--digits", String(Math.max(3, String(lines.length).length)));
     const height = lineHeight();
     const first = Math.max(0, Math.floor(area.scrollTop / height) - 1);
     const [top, left] = [`${first * height - area.scrollTop}px`, `${area.scrollLeft}px`];
@@ -31,10 +43,17 @@ export function newEditor(written) {
     lines.slice(Math.max(0, first - context), first).forEach(scan);
     const shown = lines.slice(first, first + Math.ceil(area.clientHeight / height) + 2);
     const wrong = new Set(marked.map((p) => p.line - 1 - first));
-    numbers.replaceChildren(el("div", {}, shown.map((_, i) => el(wrong.has(i) ? "div.marked" : "div", {}, first + i + 1))));
-    code.replaceChildren(...shown.map((line, i) => el(wrong.has(i) ? "div.marked" : "div", {},
-      scan(line).map(([kind, text]) => (kind ? el("span", { class: "yaml-" + kind }, text) : text)))));
-    for (const layer of [numbers, code]) layer.style.setProperty("--top", top); // A property of a common parent would restyle the whole textarea.
+    numbers.replaceChildren(
+      el("div", {},
+        shown.map((_, i) => el(wrong.has(i) ? "div.marked" : "div", {}, first + i + 1))));
+    code.replaceChildren(
+      ...shown.map((line, i) =>
+        el(
+          wrong.has(i) ? "div.marked" : "div",
+          {},
+          scan(line).map(([kind, text]) => (kind ? el("span", { class: "yaml-" + kind }, text) : text)))));
+    // A property of a common parent would restyle the whole textarea.
+    for (const layer of [numbers, code]) layer.style.setProperty("--top", top);
     code.style.setProperty("--left", left);
   };
   /** @param {Problem[]} problems */
@@ -65,14 +84,19 @@ export function newEditor(written) {
       lines = area.value.split("\n");
       mark([]);
     },
-    /** mark marks the lines of the problems. A mark moves with its line, and disappears when the line is edited. */
+    /**
+     * mark marks the lines of the problems. A mark moves with its line, and disappears when the line is
+     * edited.
+     */
     mark,
     /**
      * go puts the cursor on a problem, and scrolls its line into view.
      * @param {{line: number, column: number}} problem
      */
     go({ line, column }) {
-      const at = lines.slice(0, line - 1).reduce((n, l) => n + l.length + 1, 0) + [...lines[line - 1] ?? ""].slice(0, column - 1).join("").length;
+      const at =
+        lines.slice(0, line - 1).reduce((n, l) => n + l.length + 1, 0) +
+        [...(lines[line - 1] ?? "")].slice(0, column - 1).join("").length;
       area.setSelectionRange(at, at);
       area.focus();
       area.scrollTop = (line - 5) * lineHeight();

@@ -8,13 +8,20 @@ import { when } from "./times.js";
 
 /** @typedef {import("./api.js").Message} Message */
 
-const kinds = [["", "everything"], ["LEASE", "leases"], ["NODE", "nodes"], ["CONFIG", "configuration"], ["ALARM", "alarms"]];
+const kinds = [
+  ["", "everything"],
+  ["LEASE", "leases"],
+  ["NODE", "nodes"],
+  ["CONFIG", "configuration"],
+  ["ALARM", "alarms"],
+];
 const columns = ["Time", "Kind", "Event"];
 const before = 1000; // number of past log entries whose events are shown first
 const most = 500; // maximum number of events shown
 const together = 100; // ms for which events are collected before they are drawn
 const silence = 25_000; // ms; a node sends a message at least every 10 s
-const none = "No recent events match. New events appear here as they happen, and earlier problems are " +
+const none =
+  "No recent events match. New events appear here as they happen, and earlier problems are " +
   "under Past alarms.";
 
 /** @type {import("./links.js").Page} */
@@ -23,10 +30,13 @@ export function events(place, _, parameters, left) {
   const form = el("form.row", { role: "search" },
     searchField(parameters, "Search lease events",
       "Search lease events: address, MAC, client ID, name, circuit or vendor class"),
-    el("select", { name: "kind", "aria-label": "Kind" }, kinds.map(([value, title]) =>
-      el("option", { value, selected: parameters.get("kind") === value }, title))),
+    el("select", { name: "kind", "aria-label": "Kind" },
+      kinds.map(([value, title]) =>
+        el("option", { value, selected: parameters.get("kind") === value }, title))),
     pause);
-  pause.addEventListener("click", () => { pause.ariaPressed = String(pause.ariaPressed !== "true"); });
+  pause.addEventListener("click", () => {
+    pause.ariaPressed = String(pause.ariaPressed !== "true");
+  });
   let after = parameters.get("after");
   search(place, form, left, (wanted, found, signal) => {
     keepEvents(found, signal, { ...wanted, after }, eventTable(pause, signal));
@@ -40,7 +50,8 @@ export function events(place, _, parameters, left) {
  * @param {AbortSignal} left
  */
 function eventTable(pause, left) {
-  const element = dense(table("Events, newest first", columns, [], none, { noun: "event", filter: false, size: most }));
+  const element = dense(
+    table("Events, newest first", columns, [], none, { noun: "event", filter: false, size: most }));
   /** @type {unknown[][]} newest first */
   let rows = [];
   let due = 0;
@@ -83,7 +94,13 @@ function keepEvents(place, left, { search, kind, after }, list) {
       const missed = e instanceof Refused && e.details.find((d) => d.reason === "MISSED");
       if (!missed) throw e;
       after = missed.metadata.position;
-      list.add([["", el("span.warn", {}, "gap"), "This node's history does not contain the events before this point."]]);
+      list.add([
+        [
+          "",
+          el("span.warn", {}, "gap"),
+          "This node's history does not contain the events before this point.",
+        ],
+      ]);
       await listen(started);
     }
   };
@@ -93,16 +110,30 @@ function keepEvents(place, left, { search, kind, after }, list) {
     const status = await get("/v1/cluster", {}, signal); // Another node may have taken over this address.
     after ??= String(Math.max(0, status.applied_index - before));
     stream ??= new Promise((resolve, reject) => {
-      listen(resolve).then(resolve, reject).finally(() => { stream = undefined; });
+      listen(resolve)
+        .then(resolve, reject)
+        .finally(() => {
+          stream = undefined;
+        });
     });
     await stream;
     return status.node_name;
   };
-  keep(list.element, left, load, (node) => {
-    name = node;
-    fill(state, `Live at ${name}. Alarms that ended before you opened this page are under `,
-      el("a", { href: "#/history" }, "Past alarms"), ".");
-  }, { every: 1000, failed: (e) => fill(state, e instanceof Refused && e.details.length ? e.message : elsewhere(name, { after, kind, search })) });
+  keep(list.element, left, load,
+    (node) => {
+      name = node;
+      fill(state,
+        `Live at ${name}. Alarms that ended before you opened this page are under `,
+        el("a", { href: "#/history" }, "Past alarms"),
+        ".");
+    },
+    {
+      every: 1000,
+      failed: (e) =>
+        fill(state,
+          e instanceof Refused && e.details.length ? e.message : elsewhere(name, { after, kind, search })),
+    },
+  );
 }
 
 /**
@@ -112,10 +143,16 @@ function keepEvents(place, left, { search, kind, after }, list) {
 function elsewhere(name, wanted) {
   /** @type {Message[]} */
   const nodes = cluster.status?.nodes ?? [];
-  const others = nodes.filter((n) => !n.self && n.admin_address).map((n, i) =>
-    [i ? " or " : "", el("a", { href: `https://${n.admin_address}/#/events${query(wanted)}` }, n.name)]);
-  return [el("span.bad", {}, `${name} is not responding.`),
-    others.length > 0 && [" To continue without missing an event, open ", others, "."]];
+  const others = nodes
+    .filter((n) => !n.self && n.admin_address)
+    .map((n, i) => [
+      i ? " or " : "",
+      el("a", { href: `https://${n.admin_address}/#/events${query(wanted)}` }, n.name),
+    ]);
+  return [
+    el("span.bad", {}, `${name} is not responding.`),
+    others.length > 0 && [" To continue without missing an event, open ", others, "."],
+  ];
 }
 
 /** @type {Record<string, string>} */
@@ -125,9 +162,23 @@ const colours = { alarm: "bad", config: "warn", node: "warn" };
 function cellsOf(e) {
   const kind = word(e.kind, "EVENT_KIND_");
   const [address, author] = [e.lease?.address, (e.lease ?? e.config ?? e.reservation)?.author];
-  const text = author ? e.text.replace(", by " + author, () => ", by " + person(author)?.textContent) : e.text;
-  return [el("span.tight", {}, when(e.alarm && !e.alarm.over && e.alarm.start_time || e.time, true)), el("span", { class: e.alarm?.over ? "good" : colours[kind] ?? "faint" }, kind),
-    el("span", { title: author }, address ? [el("a.mono", { href: "#/leases/" + address }, address), text.slice(address.length),
-      e.lease.vendor_class && el("span.faint", {}, " · ", e.lease.vendor_class)]
-      : e.config ? el("a", { href: "#/configuration" }, text) : e.alarm && !e.alarm.over ? el("a", { href: "#/doctor" }, text) : text)];
+  const text = author
+    ? e.text.replace(", by " + author, () => ", by " + person(author)?.textContent)
+    : e.text;
+  return [
+    el("span.tight", {}, when((e.alarm && !e.alarm.over && e.alarm.start_time) || e.time, true)),
+    el("span", { class: e.alarm?.over ? "good" : (colours[kind] ?? "faint") }, kind),
+    el("span", { title: author },
+      address
+        ? [
+            el("a.mono", { href: "#/leases/" + address }, address),
+            text.slice(address.length),
+            e.lease.vendor_class && el("span.faint", {}, " · ", e.lease.vendor_class),
+          ]
+        : e.config
+          ? el("a", { href: "#/configuration" }, text)
+          : e.alarm && !e.alarm.over
+            ? el("a", { href: "#/doctor" }, text)
+            : text),
+  ];
 }

@@ -2,8 +2,9 @@
 import { el } from "./dom.js";
 
 /**
- * fold creates the button that shows and hides parts of a form. The style sheet shows the button, and hides the parts, only on a phone. The button counts
- * the parts that have a value, so that a hidden filter is not forgotten.
+ * fold creates the button that shows and hides parts of a form. The style sheet shows the button, and hides
+ * the parts, only on a phone. The button counts the parts that have a value, so that a hidden filter is not
+ * forgotten.
  * @param {string} title
  * @param {HTMLElement[]} parts fields, or labels with a field
  */
@@ -26,7 +27,10 @@ export function fold(title, parts) {
 }
 
 /** @param {Element} e */
-const isUsed = (e) => (e instanceof HTMLSelectElement ? e.selectedIndex > 0 : e instanceof HTMLInputElement && (e.type === "checkbox" ? e.checked : e.value !== ""));
+const isUsed = (e) =>
+  e instanceof HTMLSelectElement
+    ? e.selectedIndex > 0
+    : e instanceof HTMLInputElement && (e.type === "checkbox" ? e.checked : e.value !== "");
 
 /**
  * foldFilters folds all fields of a search form except for the search field.

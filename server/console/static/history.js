@@ -6,7 +6,10 @@ import { dense, table } from "./table.js";
 import { when } from "./times.js";
 import { view } from "./view.js";
 
-/** @typedef {{alarm: import("./alarms.js").Alarm & {start_time: string, seen_by: string[]}, end_time?: string | null, count: number, duration: string, spans: {start_time: string, end_time: string}[]}} Entry */
+/**
+ * @typedef {{alarm: import("./alarms.js").Alarm & {start_time: string, seen_by: string[]}, end_time?: string
+ *   | null, count: number, duration: string, spans: {start_time: string, end_time: string}[]}} Entry
+ */
 
 /** @type {Record<string, string>} */
 const colours = { critical: "bad", warning: "warn" };
@@ -37,10 +40,16 @@ async function withMutes(signal) {
 export function alarmHistory(place, _, __, left) {
   const found = el("div", {});
   const columns = ["Began", "Ended", "-For", "#-Times", "Severity", "Alarm", "#-Devices", "-Seen by"];
-  place.append(el("p.faint", {}, "The nodes remember alarms for 90 days, including the times without a " +
-    "quorum. An alarm that returned within an hour is one row."), found);
-  view(found, left, withMutes, (entries) => dense(table("Alarms and changes of the leader, latest first",
-    columns, entries, "The nodes remember no alarm.", { noun: "alarm", cellsOf })));
+  place.append(
+    el("p.faint", {},
+      "The nodes remember alarms for 90 days, including the times without a " +
+        "quorum. An alarm that returned within an hour is one row."),
+    found);
+  view(found, left, withMutes, (entries) =>
+    dense(
+      table("Alarms and changes of the leader, latest first", columns, entries,
+        "The nodes remember no alarm.",
+        { noun: "alarm", cellsOf })));
 }
 
 /** @param {Entry} entry */
@@ -49,8 +58,11 @@ function cellsOf({ alarm: a, end_time: end, count, duration }) {
   return [
     el("span.tight", { "data-sort": a.start_time }, when(a.start_time, true)),
     moment ? "" : el("span.tight", { "data-sort": end ?? "now" }, end ? when(end, true) : "active"),
-    moment ? "" : el("span.tight", { "data-sort": parseFloat(duration) }, span(duration)), count,
+    moment ? "" : el("span.tight", { "data-sort": parseFloat(duration) }, span(duration)),
+    count,
     el("span", { class: colours[severityOf(a)] ?? "faint" }, severityOf(a)),
-    [a.title, el("div.faint", {}, a.kind === "quorum_lost" ? a.text : `${a.subject}: ${a.text}`)], a.device_count ?? "", a.seen_by.join(", "),
+    [a.title, el("div.faint", {}, a.kind === "quorum_lost" ? a.text : `${a.subject}: ${a.text}`)],
+    a.device_count ?? "",
+    a.seen_by.join(", "),
   ];
 }

@@ -2,13 +2,17 @@
 import { el } from "./dom.js";
 
 /** @typedef {{value: string, source: string}} Setting A SettingValue or an Option of the API. */
-/** @typedef {{values: (Setting & {key: string})[], options: (Setting & {name: string, code: number})[]}} Settings An EffectiveSettings of the API. */
+/**
+ * @typedef {{values: (Setting & {key: string})[], options: (Setting & {name: string, code: number})[]}}
+ *   Settings An EffectiveSettings of the API.
+ */
 
 /** @type {Record<string, string>} */
 const levels = { default: "the defaults", global: "the global settings" };
 
 /**
- * showInherited shows an inherited value in a field, and its source below the field. Without a value, it removes both.
+ * showInherited shows an inherited value in a field, and its source below the field. Without a value, it
+ * removes both.
  * @param {HTMLInputElement} input
  * @param {Setting | undefined} setting
  */
@@ -18,7 +22,10 @@ export function showInherited(input, setting) {
   if (!setting) return;
   const source = levels[setting.source] ?? setting.source;
   // The style sheet shows the first sentence while the field is empty, and the second otherwise.
-  input.after(el("span.hint.inherited", {}, el("span", {}, `Inherited from ${source}.`), el("span", {}, `Overrides ${setting.value} from ${source}.`)));
+  input.after(
+    el("span.hint.inherited", {},
+      el("span", {}, `Inherited from ${source}.`),
+      el("span", {}, `Overrides ${setting.value} from ${source}.`)));
 }
 
 /**

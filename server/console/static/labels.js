@@ -3,7 +3,9 @@ import { wrong } from "./api.js";
 
 const inQuotes = String.raw`"(?:[^"\\]|\\.)*"`;
 const separator = String.raw`[,;](?=\s*(?:${inQuotes}\s*|[^,;]*)=)`;
-const label = new RegExp(String.raw`[\s,;]*(${inQuotes}|[^=,]*?)\s*=\s*(${inQuotes}|.*?)\s*(?:${separator}|[,;]?\s*$)`, "gsy");
+const label = new RegExp(
+  String.raw`[\s,;]*(${inQuotes}|[^=,]*?)\s*=\s*(${inQuotes}|.*?)\s*(?:${separator}|[,;]?\s*$)`,
+  "gsy");
 const wholeInQuotes = new RegExp(`^${inQuotes}$`, "s");
 
 /** @type {(text: string) => string} */
@@ -13,10 +15,14 @@ const quoted = (text) => (/[,;="]|^\s|\s$/.test(text) ? `"${text.replace(/["\\]/
 const unquoted = (text) => (wholeInQuotes.test(text) ? text.slice(1, -1).replace(/\\(["\\])/g, "$1") : text);
 
 /** @type {(r: {labels?: Record<string, string>}) => string} */
-export const labelsOf = (r) => Object.entries(r.labels ?? {}).map((pair) => pair.map(quoted).join("=")).join(", ");
+export const labelsOf = (r) =>
+  Object.entries(r.labels ?? {})
+    .map((pair) => pair.map(quoted).join("="))
+    .join(", ");
 
 /**
- * labeled parses the format of labelsOf. Outside quotes, a comma or a semicolon starts a new label only if key= follows, so "floor=2, left" is one label.
+ * labeled parses the format of labelsOf. Outside quotes, a comma or a semicolon starts a new label only if
+ * key= follows, so "floor=2, left" is one label.
  * @param {string} text
  * @returns {Record<string, string>}
  */

@@ -24,18 +24,27 @@ export function leases(place, _, parameters, left) {
   const order = el("input", { type: "hidden", name: "order_by", value: parameters.get("order_by") });
   const text = searchField(parameters, "Search leases",
     "Address, MAC, client ID, DUID, name, circuit or vendor class, or a part of it");
-  const form = el("form.row", { role: "search" },
-    text,
+  const form = el("form.row", { role: "search" }, text,
     subnetChoice(parameters.get("subnet"), left),
-    el("select", { name: "family", "aria-label": "IP version" }, el("option", { value: "" }, "IPv4 and IPv6"),
-      Object.entries(families).map(([value, title]) => el("option", { value, selected: parameters.get("family") === value }, title))),
-    el("select", { name: "statuses", "aria-label": "Status" }, el("option", { value: "" }, "any status"),
-      statuses.map((s) => [s, "LEASE_STATUS_" + s.toUpperCase()]).map(([title, value]) => el("option", { value, selected: parameters.get("statuses") === value }, title))),
+    el("select",
+      { name: "family", "aria-label": "IP version" },
+      el("option", { value: "" }, "IPv4 and IPv6"),
+      Object.entries(families).map(([value, title]) =>
+        el("option", { value, selected: parameters.get("family") === value }, title))),
+    el("select",
+      { name: "statuses", "aria-label": "Status" },
+      el("option", { value: "" }, "any status"),
+      statuses
+        .map((s) => [s, "LEASE_STATUS_" + s.toUpperCase()])
+        .map(([title, value]) =>
+          el("option", { value, selected: parameters.get("statuses") === value }, title))),
     order);
   search(place, form, left, (wanted, found, signal) => {
     const filtered = Object.entries(wanted).some(([name, value]) => value && name !== "order_by");
-    keepTable(found, signal, "Leases", [...columns.map(([title]) => title), ""],
-      filtered ? "No matching leases." : "No client has a lease yet.", listOf(wanted, order));
+    keepTable(found, signal, "Leases",
+      [...columns.map(([title]) => title), ""],
+      filtered ? "No matching leases." : "No client has a lease yet.",
+      listOf(wanted, order));
   });
   if (matchMedia("(min-width: 640px)").matches) text.focus();
 }
@@ -54,9 +63,19 @@ const cardOf = (l) => l.hardware_address || l.guid || l.client;
 const columns = [
   ["Address", "address", (l) => el("a.mono", { href: pageOf(l.address) }, l.address)],
   ["Name", "name", (l) => clipped(l.device_name)],
-  ["Status", "status", (l) => el(l.from_backup || l.blocked_address ? "span" : "span.tight", {}, statusOf(l))],
-  ["Hardware address", "hardware_address", (l) => [el("a.mono", { href: deviceOf(cardOf(l)) }, cardOf(l)),
-    l.vendor_class && el("div.faint", {}, clipped(l.vendor_class))]],
+  [
+    "Status",
+    "status",
+    (l) => el(l.from_backup || l.blocked_address ? "span" : "span.tight", {}, statusOf(l)),
+  ],
+  [
+    "Hardware address",
+    "hardware_address",
+    (l) => [
+      el("a.mono", { href: deviceOf(cardOf(l)) }, cardOf(l)),
+      l.vendor_class && el("div.faint", {}, clipped(l.vendor_class)),
+    ],
+  ],
   ["=Subnet", "subnet", (l) => l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
   ["=Circuit", "circuit_id", (l) => clipped(relayValue(l.circuit_id))],
   ["Lease ends", "end_time", (l) => endOf(l)],
@@ -69,8 +88,25 @@ const columns = [
  */
 const endOf = (l) => (l.end_time ? ago(l.end_time) : l.permanent ? "never" : el("span.faint", {}, "–"));
 
-const csv = ["address", "status", "hostname", "reservation_name", "hardware_address", "client", "subnet", "circuit_id", "remote_id", "reserved", "start_time",
-  "last_time", "end_time", "booked_time", "permanent", "vendor_class", "guid"];
+const csv = [
+  "address",
+  "status",
+  "hostname",
+  "reservation_name",
+  "hardware_address",
+  "client",
+  "subnet",
+  "circuit_id",
+  "remote_id",
+  "reserved",
+  "start_time",
+  "last_time",
+  "end_time",
+  "booked_time",
+  "permanent",
+  "vendor_class",
+  "guid",
+];
 
 /**
  * listOf returns the list of the leases that match a search.
@@ -86,11 +122,17 @@ const listOf = (wanted, order) => ({
   sliceOf: ({ leases: list, totals }) => ({
     rows: list.map((l) => [...columns.map(([, , cell]) => cell(l)), rowMenu(l)]),
     total: Number(totals.all),
-    summary: statuses.filter((s) => Number(totals[s])).map((s) => `${count(totals[s])} ${s}`).join(", "),
+    summary: statuses
+      .filter((s) => Number(totals[s]))
+      .map((s) => `${count(totals[s])} ${s}`)
+      .join(", "),
   }),
   async lines(sorting) {
     const list = await all("/v1/leases", "leases", { ...wanted, ...sorting, stale: true });
-    return [csv, ...list.map((l) => csv.map((name) => (name === "status" ? word(l.status, "LEASE_STATUS_") : l[name])))];
+    return [
+      csv,
+      ...list.map((l) => csv.map((name) => (name === "status" ? word(l.status, "LEASE_STATUS_") : l[name]))),
+    ];
   },
   around: (shown) => shown,
 });
@@ -104,9 +146,16 @@ export function rowMenu(l) {
 /** @type {(l: Message) => unknown} */
 export function statusOf(l) {
   const name = word(l.status, "LEASE_STATUS_");
-  return [el("span", { class: { bound: l.blocked_address ? "warn" : "good", declined: "bad" }[name] ?? "faint" }, name), l.reserved ? " · reserved" : "",
-    l.blocked_address && el("span.warn", {}, " instead of ", el("a.mono", { href: pageOf(l.blocked_address) }, l.blocked_address)),
-    l.from_backup ? " · from the backup, not renewed yet" : ""];
+  return [
+    el("span",
+      { class: { bound: l.blocked_address ? "warn" : "good", declined: "bad" }[name] ?? "faint" },
+      name),
+    l.reserved ? " · reserved" : "",
+    l.blocked_address &&
+      el("span.warn", {}, " instead of ",
+        el("a.mono", { href: pageOf(l.blocked_address) }, l.blocked_address)),
+    l.from_backup ? " · from the backup, not renewed yet" : "",
+  ];
 }
 
 /**
@@ -117,10 +166,11 @@ export function lease(place, what, _, left) {
   fill(place.children[0], el("a", { href: "#/leases" }, "Leases"), " / ", el("span.mono", {}, what));
   const [exclusion, body, history] = [el("div", {}), el("div", {}), el("div", {})];
   place.append(exclusion, body, history);
-  const load = (/** @type {AbortSignal} */ signal) => Promise.all([
-    orMissing(known("/v1/leases/" + encodeURIComponent(what), {}, signal)),
-    known("/v1/reservations", { search: what }, signal),
-  ]);
+  const load = (/** @type {AbortSignal} */ signal) =>
+    Promise.all([
+      orMissing(known("/v1/leases/" + encodeURIComponent(what), {}, signal)),
+      known("/v1/reservations", { search: what }, signal),
+    ]);
   view(body, left, load, ([{ lease: l, last_message: heard }, { reservations }]) => {
     const r = reservations.find((/** @type {Message} */ r) => r.address === what || r.prefix === what);
     return [
@@ -132,10 +182,15 @@ export function lease(place, what, _, left) {
   });
   keepHistory(history, left, { address: what });
   // This part is separate, because a site can have thousands of subnets.
-  view(exclusion, left, allSubnets, (subnets) => {
-    const range = subnets.flatMap((s) => s.exclude).find((range) => inRange(range, what));
-    return range && el("p.warn", {}, `The pools exclude ${range}, so a device may have this address without a lease.`);
-  }, { every: 10_000 });
+  view(exclusion, left, allSubnets,
+    (subnets) => {
+      const range = subnets.flatMap((s) => s.exclude).find((range) => inRange(range, what));
+      return (
+        range &&
+        el("p.warn", {}, `The pools exclude ${range}, so a device may have this address without a lease.`)
+      );
+    },
+    { every: 10_000 });
 }
 
 const unused = "No client has this address.";
@@ -145,32 +200,53 @@ const both = (time) => time && [ago(time), el("span.faint", {}, ` · ${when(time
 
 /** @type {(what: string, l?: Message, r?: Message) => HTMLElement} */
 function factsOf(what, l, r) {
-  const reserved = ["Reserved for", r && [el("span.mono", {}, clientOf(r)), r.hostname && ` · ${r.hostname}`]];
+  const reserved = [
+    "Reserved for",
+    r && [el("span.mono", {}, clientOf(r)), r.hostname && ` · ${r.hostname}`],
+  ];
   if (!l) return facts([["Status", unused], reserved]);
   return facts([
-    ["Status", statusOf(l)], ["Name", l.device_name], ["Hardware address", l.hardware_address && el("a.mono", { href: deviceOf(l.hardware_address) }, l.hardware_address)],
-    ["GUID", l.guid && el("a.mono", { href: deviceOf(l.guid) }, l.guid)], ["Vendor class", l.vendor_class],
+    ["Status", statusOf(l)],
+    ["Name", l.device_name],
+    [
+      "Hardware address",
+      l.hardware_address && el("a.mono", { href: deviceOf(l.hardware_address) }, l.hardware_address),
+    ],
+    ["GUID", l.guid && el("a.mono", { href: deviceOf(l.guid) }, l.guid)],
+    ["Vendor class", l.vendor_class],
     ["Prefix", l.address !== what && el("a.mono", { href: pageOf(l.address) }, l.address)],
-    ["Client", !l.client.startsWith("hw:") && el("a.mono", { href: deviceOf(l.client) }, l.client)], reserved,
-    ["Circuit", relayValue(l.circuit_id)], ["Remote ID", relayValue(l.remote_id)], ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
-    ["Since", both(l.start_time)], ["Last message", both(l.last_time)], ["Lease time", l.lease_time && span(l.lease_time)],
-    ["Lease ends", both(l.end_time)], [manual("operations/leases.md#lease-time-and-booking", "Booked until"), l.permanent ? "permanent" : both(l.booked_time)], ["Reusable from", both(l.reusable_time)],
+    ["Client", !l.client.startsWith("hw:") && el("a.mono", { href: deviceOf(l.client) }, l.client)],
+    reserved,
+    ["Circuit", relayValue(l.circuit_id)],
+    ["Remote ID", relayValue(l.remote_id)],
+    ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
+    ["Since", both(l.start_time)],
+    ["Last message", both(l.last_time)],
+    ["Lease time", l.lease_time && span(l.lease_time)],
+    ["Lease ends", both(l.end_time)],
+    [
+      manual("operations/leases.md#lease-time-and-booking", "Booked until"),
+      l.permanent ? "permanent" : both(l.booked_time),
+    ],
+    ["Reusable from", both(l.reusable_time)],
   ]);
 }
 
 /**
- * leaseActions returns the actions on an address that the user's role allows, as pairs of title and function. Each action asks for confirmation.
- * l is the lease, if there is one.
+ * leaseActions returns the actions on an address that the user's role allows, as pairs of title and function.
+ * Each action asks for confirmation. l is the lease, if there is one.
  * @type {(address: string, l: Message | undefined, reserved: unknown) => import("./menu.js").Item[]}
  */
 export function leaseActions(address, l, reserved) {
   const at = "/v1/leases/" + encodeURIComponent(address);
   const holder = l && (l.device_name || l.hardware_address || l.client);
   const prefix = address.includes("/");
-  const place = (prefix && l?.subnet) || address; // The rights for a delegated prefix are those for its subnet.
+  // The rights for a delegated prefix are those for its subnet.
+  const place = (prefix && l?.subnet) || address;
   const bound = l?.status === "LEASE_STATUS_BOUND";
   const declined = l?.status === "LEASE_STATUS_DECLINED";
-  const booked = l && !bound && !declined && Date.parse(l.reusable_time) > Date.now(); // still booked for its last client
+  // still booked for its last client
+  const booked = l && !bound && !declined && Date.parse(l.reusable_time) > Date.now();
   const guard = { expected_client: l?.client || undefined };
   /** @type {import("./menu.js").Item[]} */
   const items = [];
@@ -184,25 +260,41 @@ export function leaseActions(address, l, reserved) {
   }
   if (!mayAt("ROLE_OPERATOR", place)) return items;
   if (bound) {
-    offer("Release", `Release ${address}?`,
-      el("p", {}, `This has the same effect as a release by ${holder}. A device that is still on keeps using the address until it renews.`),
+    offer("Release",
+      `Release ${address}?`,
+      el("p", {},
+        `This has the same effect as a release by ${holder}. A device that is still on keeps using the ` +
+          `address until it renews.`),
       (_, send) => send.post(at + ":release", guard).then(() => `${address} was released.`));
   }
   if (!prefix && !declined && !booked) {
-    offer("Quarantine", `Take ${address} out of service?`,
-      el("p", {}, "No client gets it until the quarantine ends.", bound && ` ${holder} gets another address when it renews.`),
+    offer("Quarantine",
+      `Take ${address} out of service?`,
+      el("p", {},
+        "No client gets it until the quarantine ends.",
+        bound && ` ${holder} gets another address when it renews.`),
       (_, send) => send.post(at + ":quarantine", guard).then(() => `${address} was taken out of service.`));
   }
   if (declined) {
-    offer("End quarantine", `End the quarantine of ${address}?`,
+    offer("End quarantine",
+      `End the quarantine of ${address}?`,
       el("p", {}, "Clients can then get this address. Make sure that no device uses it."),
-      (_, send) => send.post("/v1/leases:clearDeclined", { address }).then(() => `The quarantine of ${address} was ended.`));
+      (_, send) =>
+        send
+          .post("/v1/leases:clearDeclined", { address })
+          .then(() => `The quarantine of ${address} was ended.`));
   } else if (l) {
-    offer("Delete", `Delete the lease of ${address}?`, [
-      el("p", {}, `The cluster forgets that ${holder} had this address. The history is kept.`),
-      el("label", {}, el("input.check", { type: "checkbox", name: "force", value: "true" }),
-        "Delete it even if the address is still booked. The device must be switched off, otherwise two devices may use the same address."),
-    ], ({ force }, send) => send.remove(at, { force, ...guard }).then(() => `The lease of ${address} was deleted.`));
+    offer("Delete",
+      `Delete the lease of ${address}?`,
+      [
+        el("p", {}, `The cluster forgets that ${holder} had this address. The history is kept.`),
+        el("label", {},
+          el("input.check", { type: "checkbox", name: "force", value: "true" }),
+          "Delete it even if the address is still booked. The device must be switched off, otherwise two " +
+            "devices may use the same address."),
+      ],
+      ({ force }, send) =>
+        send.remove(at, { force, ...guard }).then(() => `The lease of ${address} was deleted.`));
   }
   return items;
 }
@@ -210,9 +302,13 @@ export function leaseActions(address, l, reserved) {
 /** @type {(address: string, l?: Message, r?: any) => HTMLElement} */
 function actions(address, l, r) {
   return el("div.row", {},
-    leaseActions(address, l, r).map(([title, act, grave]) => el(grave ? "button.grave" : "button", { onclick: act }, title)),
-    r && mayChangeReservation(r) && [el("button", { onclick: () => change(r) }, "Change reservation"),
-      el("button", { onclick: () => end(r) }, "Delete reservation")],
+    leaseActions(address, l, r).map(([title, act, grave]) =>
+      el(grave ? "button.grave" : "button", { onclick: act }, title)),
+    r &&
+      mayChangeReservation(r) && [
+        el("button", { onclick: () => change(r) }, "Change reservation"),
+        el("button", { onclick: () => end(r) }, "Delete reservation"),
+      ],
     l?.client && el("a", { href: deviceOf(l.hardware_address || l.client) }, "Device details"));
 }
 
@@ -228,17 +324,40 @@ export const keepHistory = (place, left, whose) =>
  * @type {(whose: Message, list: Message) => unknown}
  */
 function historyOf(whose, { items, rest, gaps, begin_time: since, node_name: node }) {
-  const note = [since ? `The history of ${node} begins at ${when(since)}.` : `The history of ${node} is empty.`, gaps.length ? ` It has ${many(gaps.length, "gap")} in this period.` : ""];
+  const note = [
+    since ? `The history of ${node} begins at ${when(since)}.` : `The history of ${node} is empty.`,
+    gaps.length ? ` It has ${many(gaps.length, "gap")} in this period.` : "",
+  ];
   if (!items.length) return el("p.faint", {}, "No past events are known. ", note);
   return [
     el("h2", {}, "History"),
-    table("History", ["Time", "Event", whose.address ? "Client" : "Address", "Name", "-Vendor class", "-Booked until", "-User"],
-      items, "No events.", { rest, cellsOf: (e) => [
-        el("span.tight", { "data-sort": Date.parse(e.time) }, when(e.time)), word(e.kind, "LEASE_EVENT_KIND_"),
-        whose.address ? el("a.mono", { href: deviceOf(e.client) }, e.hardware_address || e.client)
-          : el("a.mono", { href: pageOf(e.address) }, e.address),
-        e.hostname, clipped(e.vendor_class), e.permanent ? "permanent" : when(e.booked_time), person(e.author),
-      ] }),
+    table("History",
+      [
+        "Time",
+        "Event",
+        whose.address ? "Client" : "Address",
+        "Name",
+        "-Vendor class",
+        "-Booked until",
+        "-User",
+      ],
+      items,
+      "No events.",
+      {
+        rest,
+        cellsOf: (e) => [
+          el("span.tight", { "data-sort": Date.parse(e.time) }, when(e.time)),
+          word(e.kind, "LEASE_EVENT_KIND_"),
+          whose.address
+            ? el("a.mono", { href: deviceOf(e.client) }, e.hardware_address || e.client)
+            : el("a.mono", { href: pageOf(e.address) }, e.address),
+          e.hostname,
+          clipped(e.vendor_class),
+          e.permanent ? "permanent" : when(e.booked_time),
+          person(e.author),
+        ],
+      },
+    ),
     el("p.faint", {}, note),
   ];
 }

@@ -61,7 +61,8 @@ export const pageOfPool = (prefix, range) => `${pageOfSubnet(prefix)}?pool=${ran
  * devicesOf returns the link to the list of devices, with filters such as subnet and state.
  * @param {Record<string, string | undefined>} filters
  */
-export const devicesOf = (filters) => "#/devices?" +
+export const devicesOf = (filters) =>
+  "#/devices?" +
   new URLSearchParams(Object.entries(filters).flatMap(([name, value]) => (value ? [[name, value]] : [])));
 
 /**

@@ -15,11 +15,14 @@ export function loginPage(place, left, unsaved, enter) {
   const provider = el("div", {});
   const answer = el("div", {});
   const button = el("button.main", {}, "Log in");
-  const form = el("form.login", {}, el("h1", {}, "Port67"),
+  const form = el("form.login", {},
+    el("h1", {}, "Port67"),
     unsaved && el("p.warn", {}, "Your login has ended. Log in again to continue with your input."),
     field("name", { autocomplete: "username", required: true }, "Name"),
     field("password", { type: "password", autocomplete: "current-password", required: true }, "Password"),
-    button, provider, answer,
+    button,
+    provider,
+    answer,
     el("p.faint", {}, "No account yet? On a node, as root: ",
       el("code", {}, "dhcpctl user add NAME --role editor")));
   form.onsubmit = async (event) => {
@@ -34,8 +37,9 @@ export function loginPage(place, left, unsaved, enter) {
   fill(place, form);
   form.querySelector("input")?.focus();
   const load = (/** @type {AbortSignal} */ signal) => get("/sign-in/provider", {}, signal);
-  view(provider, left, load, ({ name, url }) =>
-    url && el("a", { href: url, target: unsaved && "_blank" }, `Sign in with ${name}`), { every: 10_000 });
+  view(provider, left, load,
+    ({ name, url }) => url && el("a", { href: url, target: unsaved && "_blank" }, `Sign in with ${name}`),
+    { every: 10_000 });
   if (!unsaved) return;
   addEventListener("focus", () => get("/v1/whoami").then(enter, () => {}), { signal: left });
 }
@@ -59,7 +63,9 @@ export async function endLogin() {
     if (!(e instanceof Refused && e.status === 409)) {
       throw new Error("You are still logged in, because this node is not responding. Try again.");
     }
-    return "This browser is logged out, but the cluster could not revoke the login. The login stays valid " +
-      `until it expires, or until an administrator revokes it under Settings, Accounts. Cause: ${e.message}`;
+    return (
+      "This browser is logged out, but the cluster could not revoke the login. The login stays valid " +
+      `until it expires, or until an administrator revokes it under Settings, Accounts. Cause: ${e.message}`
+    );
   }
 }

@@ -39,27 +39,48 @@ const leasePages = (place, rest, ...more) => (rest ? lease : leases)(place, rest
  * @type {[string, [string, string, Page, string?][]][]}
  */
 const tabs = [
-  ["Overview", [["", "Status", overview], ["doctor", "Doctor", doctor]]],
-  ["Devices", [
-    ["devices", "All devices", devices],
-    ["leases", "Leases", leasePages],
-    ["reservations", "Reservations", reservations],
-    ["blocked", "Blocked", blockedDevices],
-    ["names", "Names", names],
-    ["explain", "Explain", explain],
-    ["device", "Device", device],
-  ]],
-  ["Subnets", [["subnets", "Subnets", subnets], ["map", "Address map", map]]],
-  ["Activity", [
-    ["events", "Events", events],
-    ["history", "Past alarms", alarmHistory],
-    ["audit", "Audit", audit],
-  ]],
-  ["Settings", [
-    ["configuration", "Configuration", configuration],
-    ["nodes", "Nodes", nodes],
-    ["accounts", "Accounts", accounts, "ROLE_ADMINISTRATOR"],
-  ]],
+  [
+    "Overview",
+    [
+      ["", "Status", overview],
+      ["doctor", "Doctor", doctor],
+    ],
+  ],
+  [
+    "Devices",
+    [
+      ["devices", "All devices", devices],
+      ["leases", "Leases", leasePages],
+      ["reservations", "Reservations", reservations],
+      ["blocked", "Blocked", blockedDevices],
+      ["names", "Names", names],
+      ["explain", "Explain", explain],
+      ["device", "Device", device],
+    ],
+  ],
+  [
+    "Subnets",
+    [
+      ["subnets", "Subnets", subnets],
+      ["map", "Address map", map],
+    ],
+  ],
+  [
+    "Activity",
+    [
+      ["events", "Events", events],
+      ["history", "Past alarms", alarmHistory],
+      ["audit", "Audit", audit],
+    ],
+  ],
+  [
+    "Settings",
+    [
+      ["configuration", "Configuration", configuration],
+      ["nodes", "Nodes", nodes],
+      ["accounts", "Accounts", accounts, "ROLE_ADMINISTRATOR"],
+    ],
+  ],
 ];
 const unlisted = ["device", "map"]; // pages without a link in the navigation
 
@@ -81,7 +102,8 @@ function show() {
   const left = nextPage();
   const { name, rest, parameters } = routeOf(location.hash);
   const named = (/** @type {[string, ...unknown[]]} */ [path]) => path === name;
-  const [tab, pages] = tabs.find(([title, all]) => title.toLowerCase() === name || all.some(named)) ?? tabs[0];
+  const [tab, pages] =
+    tabs.find(([title, all]) => title.toLowerCase() === name || all.some(named)) ?? tabs[0];
   const current = pages.find(named) ?? pages[0];
   const [path, title, fillPage] = current;
   document.title = `${path ? title : tab} · Port67`;
@@ -90,8 +112,10 @@ function show() {
   part("#help").setAttribute("href", helpOn(path));
   const listed = pages.filter(([path, , , role]) => !unlisted.includes(path) && (!role || may(role, true)));
   const linked = listed.length > 1 && listed.includes(current) && !rest;
-  const links = listed.map((p) => el("a", { href: "#/" + p[0], "aria-current": p === current && "page" }, p[1]));
-  const place = el("div", {}, el(linked ? "h1.unseen" : "h1", {}, title)); // The current link shows the title.
+  const links = listed.map((p) =>
+    el("a", { href: "#/" + p[0], "aria-current": p === current && "page" }, p[1]));
+  // The current link shows the title.
+  const place = el("div", {}, el(linked ? "h1.unseen" : "h1", {}, title));
   fill(content, linked && el("nav.pages", { "aria-label": tab }, links), place);
   fillPage(place, rest, parameters, left);
 }
@@ -127,13 +151,18 @@ function enter(user) {
   const sameUser = user.name === me.name;
   if (!sameUser) forget();
   Object.assign(me, { expire_time: null }, user);
-  fill(part("header nav"), tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
+  fill(
+    part("header nav"),
+    tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
   /** @type {import("./menu.js").Item[]} */
   const items = [["Log out", askToLogOut]];
   if (me.auth_method === "login") items.unshift(["Change password", ownPassword]);
   const face = [el("i", { "data-initial": [...me.name][0] }), person(me.name)];
-  fill(part("#who"), ["login", "view"].includes(me.auth_method)
-    ? menu(`the account ${me.name}`, () => items, face) : el("span.faint", {}, person(me.name)));
+  fill(
+    part("#who"),
+    ["login", "view"].includes(me.auth_method)
+      ? menu(`the account ${me.name}`, () => items, face)
+      : el("span.faint", {}, person(me.name)));
   header.hidden = false;
   session.abort();
   session = new AbortController();
@@ -163,7 +192,8 @@ part(".skip").addEventListener("click", (event) => {
 });
 part("#zone").textContent = `Times are in the zone ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`;
 addEventListener("hashchange", () => {
-  if (location.hash.startsWith("#/link/")) return location.reload(); // A link was pasted into an open console.
+  // A link was pasted into an open console.
+  if (location.hash.startsWith("#/link/")) return location.reload();
   if (header.hidden) return;
   clearResults();
   cancelDialog();
@@ -176,7 +206,10 @@ addEventListener("beforeunload", (event) => {
 document.addEventListener("visibilitychange", () => document.hidden || renewAll());
 setInterval(showDoubts, 250);
 setInterval(renewTimes, 10_000);
-followLink().then(() => identify(), (error) => {
-  showLogin();
-  reportError(error);
-});
+followLink().then(
+  () => identify(),
+  (error) => {
+    showLogin();
+    reportError(error);
+  },
+);

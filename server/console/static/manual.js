@@ -1,4 +1,5 @@
-// Links to the manual, which the node serves itself. A test follows every quoted path of a page in the scripts.
+// Links to the manual, which the node serves itself. A test follows every quoted path of a page in the
+// scripts.
 import { el } from "./dom.js";
 
 /**

@@ -25,16 +25,21 @@ function bounds(range) {
 export function map(place, name, parameters, left) {
   const body = el("div", {});
   place.append(body);
-  view(body, left, (signal) => load(name, parameters.get("from"), signal), (data) => {
-    const { prefix } = data.subnet;
-    if (!data.shown) return location.replace(leasesOf(prefix)); // An IPv6 subnet has too many addresses.
-    fill(place.children[0], el("a.mono", { href: pageOfSubnet(prefix) }, prefix), " / Address map");
-    return mapOf(data.subnet, data.shown);
-  });
+  view(body, left,
+    (signal) => load(name, parameters.get("from"), signal),
+    (data) => {
+      const { prefix } = data.subnet;
+      if (!data.shown) return location.replace(leasesOf(prefix)); // An IPv6 subnet has too many addresses.
+      fill(place.children[0], el("a.mono", { href: pageOfSubnet(prefix) }, prefix), " / Address map");
+      return mapOf(data.subnet, data.shown);
+    },
+  );
 }
 
 /** @typedef {{prefix: string, pools: Message[], exclude: string[]}} Subnet */
-/** @typedef {{begin: number, end: number, first: number, leases: Message[], reservations: Message[]}} Block */
+/**
+ * @typedef {{begin: number, end: number, first: number, leases: Message[], reservations: Message[]}} Block
+ */
 
 /**
  * load returns a subnet, and the block that contains the address from.
@@ -51,7 +56,7 @@ async function load(name, from, signal) {
   const end = begin + 2 ** (32 - length) - 1;
   const wanted = number(from ?? subnet.pools[0]?.range.split("-")[0] ?? address) || begin;
   const inside = Math.min(Math.max(wanted, begin), end);
-  const first = inside - inside % block;
+  const first = inside - (inside % block);
   const search = text(first).replace(/0$/, "");
   const [{ leases }, reservations] = await Promise.all([
     get("/v1/leases", { subnet: `${text(first)}/24`, stale: true, page_size: block }, signal),
@@ -69,16 +74,31 @@ function mapOf(subnet, { begin, end, first, leases, reservations }) {
   const focused = document.activeElement?.getAttribute("href");
   (squares.find((a) => a.getAttribute("href") === focused) ?? squares[0]).tabIndex = 0;
   /** @type {(n: number, title: string, name?: string) => HTMLElement} */
-  const to = (n, title, name) => el("a", { href: `#/map/${subnet.prefix}?from=${text(n)}`, "aria-label": name }, title);
+  const to = (n, title, name) =>
+    el("a", { href: `#/map/${subnet.prefix}?from=${text(n)}`, "aria-label": name }, title);
   return [
-    el("div.row", {}, first > begin && to(first - block, "← previous", "Previous 256 addresses"),
+    el("div.row", {},
+      first > begin && to(first - block, "← previous", "Previous 256 addresses"),
       el("strong.mono", {}, `${text(Math.max(first, begin))} – ${text(Math.min(first + block - 1, end))}`),
       first + block <= end && to(first + block, "next →", "Next 256 addresses"),
-      el("span.faint", {}, "Pools: ", subnet.pools.map((p, i) => [i ? ", " : "", to(bounds(p.range)[0], p.range)]))),
-    el("div.map", { role: "group", "aria-label": "Addresses; use the arrow keys to move", onkeydown: move }, squares),
-    el("ul.key", {}, [["free", "free"], ["bound", "bound"], ["offered", "offered"], ["resting", "released or expired"],
-      ["declined", "declined"], ["reserved", "reserved"], ["excluded", "excluded"], ["closed", "in a closed pool"], ["outside", "in no pool"]]
-      .map(([name, title]) => el("li", {}, el("i." + name, {}), title))),
+      el("span.faint", {}, "Pools: ",
+        subnet.pools.map((p, i) => [i ? ", " : "", to(bounds(p.range)[0], p.range)]))),
+    el("div.map",
+      { role: "group", "aria-label": "Addresses; use the arrow keys to move", onkeydown: move },
+      squares),
+    el("ul.key", {},
+      [
+        ["free", "free"],
+        ["bound", "bound"],
+        ["offered", "offered"],
+        ["resting", "released or expired"],
+        ["declined", "declined"],
+        ["reserved", "reserved"],
+        ["excluded", "excluded"],
+        ["closed", "in a closed pool"],
+        ["outside", "in no pool"],
+      ].map(([name, title]) => el("li", {}, el("i." + name, {}), title)),
+    ),
   ];
 }
 
@@ -107,7 +127,9 @@ function square(n, subnet, l, r) {
   const kind = ["released", "expired"].includes(status) ? (excluded ? "excluded" : "resting") : status;
   const who = l?.hostname || l?.hardware_address || r?.hostname;
   const words = { outside: "in no pool", closed: "in a closed pool" }[status] ?? status;
-  const title = [text(n), words, l && excluded && "excluded", r && "reserved", who].filter(Boolean).join(", ");
+  const title = [text(n), words, l && excluded && "excluded", r && "reserved", who]
+    .filter(Boolean)
+    .join(", ");
   const attributes = { href: "#/leases/" + text(n), title, "aria-label": title, tabindex: -1 };
   return el("a", { ...attributes, class: kind + (r ? " reserved" : "") }, n % block);
 }

@@ -1,14 +1,21 @@
 // The three-way merge of two edits of a text.
 
-/** @typedef {{from: number, to: number, pieces: string[]}} Hunk A hunk replaces the pieces of the base from from up to to. */
+/**
+ * @typedef {{from: number, to: number, pieces: string[]}} Hunk A hunk replaces the pieces of the base from
+ *   from up to to.
+ */
 
-/** The ways to cut a text into pieces: into lines, and where two edits have a line in common, into the values of YAML's flow style and the comment. */
+/**
+ * The ways to cut a text into pieces: into lines, and where two edits have a line in common, into the values
+ * of YAML's flow style and the comment.
+ */
 const cuts = [/(?<=\n)/, /(?=[,[\]{}\n])|(?<=[,[\]{}\n])|(?<! )(?= +#)/];
 
 const comment = / +#.*$/;
 
 /**
- * merge returns the text that has both the changes from base to mine and those from base to theirs. Where both change the same value, mine wins.
+ * merge returns the text that has both the changes from base to mine and those from base to theirs. Where
+ * both change the same value, mine wins.
  * @param {string} base
  * @param {string} mine
  * @param {string} theirs
@@ -27,7 +34,9 @@ export function merge(base, mine, theirs, depth = 0) {
   for (const group of overlapping([...other, ...own])) {
     const from = group[0].from;
     const to = group.reduce((end, h) => Math.max(end, h.to), from);
-    const [none, a, b] = [[], own, other].map((side) => applied(old, from, to, group.filter((h) => side.includes(h))));
+    const [none, a, b] = [[], own, other].map((side) =>
+      applied(old, from, to,
+        group.filter((h) => side.includes(h))));
     merged += old.slice(at, from).join("");
     merged += group.length === 1 ? group[0].pieces.join("") : merge(none, a, b, depth + 1);
     at = to;
@@ -36,7 +45,8 @@ export function merge(base, mine, theirs, depth = 0) {
 }
 
 /**
- * hunks returns the differences between two lists of pieces, which begin at offset in the base. It divides both at a piece that each has only once.
+ * hunks returns the differences between two lists of pieces, which begin at offset in the base. It divides
+ * both at a piece that each has only once.
  * @param {string[]} old
  * @param {string[]} now
  * @param {number} offset
@@ -55,12 +65,16 @@ function hunks(old, now, offset) {
   const anchors = a.filter((piece) => inOld.get(piece)?.length === 1 && inNew.get(piece)?.length === 1);
   if (!anchors.length) return [{ from, to: from + a.length, pieces: b }];
   const [i, j] = [a, b].map((pieces) => pieces.indexOf(anchors[anchors.length >> 1]));
-  return [...hunks(a.slice(0, i), b.slice(0, j), from), ...hunks(a.slice(i + 1), b.slice(j + 1), from + i + 1)];
+  return [
+    ...hunks(a.slice(0, i), b.slice(0, j), from),
+    ...hunks(a.slice(i + 1), b.slice(j + 1), from + i + 1),
+  ];
 }
 
 /**
- * overlapping sorts hunks, and groups those that replace the same pieces. Two insertions at one place stay apart, unless they are equal. The one
- * that is indented more deeply comes first, because it continues the element above.
+ * overlapping sorts hunks, and groups those that replace the same pieces. Two insertions at one place stay
+ * apart, unless they are equal. The one that is indented more deeply comes first, because it continues the
+ * element above.
  * @param {Hunk[]} list
  */
 function overlapping(list) {

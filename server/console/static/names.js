@@ -16,19 +16,25 @@ export function names(place, _, parameters, left) {
   const button = el("button", { type: "button", hidden: true, onclick: retry }, "Try refused names again…");
   const form = el("form.row", { role: "search" },
     searchField(parameters, "Search names", "Name, address or client, or a part of it"),
-    el("label", {}, el("input.check", { type: "checkbox", name: "troubled", value: "true", checked }),
+    el("label", {},
+      el("input.check", { type: "checkbox", name: "troubled", value: "true", checked }),
       "with errors"),
     button);
   place.append(troubles);
-  view(troubles, left, (signal) => get("/v1/zones", { stale: true }, signal), (answer) => {
-    /** @type {Message[]} */
-    const zones = answer.zones;
-    button.hidden = !may("ROLE_OPERATOR", true) || !zones.length;
-    return zones.filter((z) => z.trouble).map((z) => el("li", {}, `${z.name}: ${z.trouble}`));
-  });
+  view(troubles, left,
+    (signal) => get("/v1/zones", { stale: true }, signal),
+    (answer) => {
+      /** @type {Message[]} */
+      const zones = answer.zones;
+      button.hidden = !may("ROLE_OPERATOR", true) || !zones.length;
+      return zones.filter((z) => z.trouble).map((z) => el("li", {}, `${z.name}: ${z.trouble}`));
+    },
+  );
   search(place, form, left, (wanted, found, signal) =>
     view(found, signal, lister("/v1/names", "names", { ...wanted, stale: true }), ({ items, rest }) =>
-      table("Names", ["Name", "Address", "Records", "-Zone", "Error"], items,
+      table("Names",
+        ["Name", "Address", "Records", "-Zone", "Error"],
+        items,
         "No matching names. A client gets a DNS name only if its subnet has a ddns.domain.",
         { rest, noun: "name", filter: false, cellsOf })));
 }

@@ -24,8 +24,11 @@ export function showNotice(...texts) {
  */
 export function noticeOf(status) {
   const { node_name: self, address_loss_time: time, address_loss: loss } = status;
-  const restarted = status.nodes.some((/** @type {Message} */ n) => n.self && n.trouble_kind === "TROUBLE_KIND_AWAITS_QUORUM");
-  const data = restarted ? "It has restarted, so these pages show old data or none, and wrong times for leases. Its disk still has all its data."
+  const restarted = status.nodes.some(
+    (/** @type {Message} */ n) => n.self && n.trouble_kind === "TROUBLE_KIND_AWAITS_QUORUM");
+  const data = restarted
+    ? "It has restarted, so these pages show old data or none, and wrong times for leases. Its disk still " +
+      "has all its data."
     : "These pages show only what this node knows, which may be outdated.";
   const ending = status.has_quorum ? " The quorum is back: to make changes, log out and log in again." : "";
   return [
@@ -44,13 +47,19 @@ export function showDoubts() {
   if (!all.length) return write(reason, "");
   const error = all.find((d) => d.error instanceof Refused)?.error ?? all[0].error;
   const since = all.find((d) => d.since)?.since;
-  const old = since && `The grey data is from ${when(since, true)}, ${span((Date.now() - since) / 1000)} ago.`;
+  const old =
+    since && `The grey data is from ${when(since, true)}, ${span((Date.now() - since) / 1000)} ago.`;
   const missing = !all[0].since && "Some data could not be loaded.";
-  write(reason, error.message.replace(/ Try again,.*/, "").replace(/^./, (c) => c.toUpperCase()).replace(/\.?$/, "."));
+  write(reason,
+    error.message
+      .replace(/ Try again,.*/, "")
+      .replace(/^./, (c) => c.toUpperCase())
+      .replace(/\.?$/, "."));
   write(age, [old, missing, "The page keeps trying."].filter(Boolean).join(" "));
   /** @type {Message[]} */
-  const others = error instanceof Refused ? [] : cluster.status?.nodes ?? [];
-  const links = others.filter((n) => !n.self && n.admin_address)
+  const others = error instanceof Refused ? [] : (cluster.status?.nodes ?? []);
+  const links = others
+    .filter((n) => !n.self && n.admin_address)
     .map((n) => [" ", el("a", { href: `https://${n.admin_address}/${location.hash}` }, n.name)]);
   const line = el("p", {}, links.length > 0 && ["This page on another node:", links]);
   if (!line.isEqualNode(bar.children[1])) fill(bar.children[1], [...line.childNodes]);

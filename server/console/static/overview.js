@@ -31,9 +31,13 @@ export function overview(place, _, __, left) {
     el("div.glance", {},
       el("section", {}, el("h2", {}, "Subnets, fullest first"), subnets),
       el("section", {},
-        el("div.heading", {}, el("h2", {}, "Alarms"), el("a", { href: "#/history" }, "Past alarms")), alarms,
-        el("h2", {}, "Nodes and relay agents"), picture)),
-    graphs, el("h2", {}, "Nodes"), nodes);
+        el("div.heading", {}, el("h2", {}, "Alarms"), el("a", { href: "#/history" }, "Past alarms")),
+        alarms,
+        el("h2", {}, "Nodes and relay agents"),
+        picture)),
+    graphs,
+    el("h2", {}, "Nodes"),
+    nodes);
 
   let members = 0;
   keepStatus(nodes, left, (status) => {
@@ -47,12 +51,14 @@ export function overview(place, _, __, left) {
     top.show({ alarms: list });
     return list;
   });
-  keep(subnets, left, allSubnets, (list) => {
-    subnets.update(list.toSorted((a, b) => fullness(b) - fullness(a)));
-    subnets.hidden = false;
-    top.show({ subnets: list.length });
-    map.show({ names: new Map(list.map((s) => [s.prefix, s.name])) });
-  }, { every: 5000 });
+  keep(subnets, left, allSubnets,
+    (list) => {
+      subnets.update(list.toSorted((a, b) => fullness(b) - fullness(a)));
+      subnets.hidden = false;
+      top.show({ subnets: list.length });
+      map.show({ names: new Map(list.map((s) => [s.prefix, s.name])) });
+    },
+    { every: 5000 });
   devPanel(dev, left);
   activityGraphs(graphs, () => members, left);
 }
@@ -70,7 +76,11 @@ function headline(left) {
   const tiles = el("div.tiles", {});
   /** @type {{status?: Message, totals?: Message, alarms?: Alarm[], subnets?: number}} */
   const known = {};
-  const keysOf = (/** @type {Alarm[]} */ list) => list.map((a) => a.kind + a.subject).sort().join();
+  const keysOf = (/** @type {Alarm[]} */ list) =>
+    list
+      .map((a) => a.kind + a.subject)
+      .sort()
+      .join();
   const load = async (/** @type {AbortSignal} */ signal) =>
     (await get("/v1/devices:list", { page_size: 1 }, signal)).totals;
   const recount = keep(tiles, left, load, (totals) => show({ totals }), { every: 2000 });
@@ -80,12 +90,18 @@ function headline(left) {
     if (news.alarms && known.alarms && keysOf(news.alarms) !== keysOf(known.alarms)) recount();
     Object.assign(known, news);
     const { status, totals, alarms, subnets } = known;
-    const row = el("div", {}, totals && tilesOf(totals), subnets != null && tile(subnets, "Subnets", "network", "#/subnets"));
+    const row = el("div", {},
+      totals && tilesOf(totals),
+      subnets != null && tile(subnets, "Subnets", "network", "#/subnets"));
     if (row.textContent !== tiles.textContent) fill(tiles, [...row.childNodes]);
     if (!status) return;
     const critical = criticalOf(alarms ?? []);
     const [tone, words, ...rest] = verdictOf(status, totals, alarms);
-    const next = el("p", { class: "survival is-" + tone, role: "status" }, el("strong", {}, words), " ", rest,
+    const next = el("p",
+      { class: "survival is-" + tone, role: "status" },
+      el("strong", {}, words),
+      " ",
+      rest,
       critical > 0 && el("b.bad", {}, ` ${many(critical, "critical alarm")}.`));
     verdict.className = next.className;
     if (!verdict.isEqualNode(next)) fill(verdict, [...next.childNodes]);
@@ -98,8 +114,9 @@ const tile = (n, title, icon, href, bad) =>
   el("a", { href, class: bad && "bad" }, el("b", {}, count(n)), el("span", { class: "icon " + icon }, title));
 
 /** @param {Message} totals */
-const tilesOf = (totals) => Object.entries(states).map(([state, [title, icon]]) =>
-  tile(totals[state], title, icon, devicesOf({ state }), state === "without_address" && totals[state] > 0));
+const tilesOf = (totals) =>
+  Object.entries(states).map(([state, [title, icon]]) =>
+    tile(totals[state], title, icon, devicesOf({ state }), state === "without_address" && totals[state] > 0));
 
 /**
  * clusterPicture fills place with the picture of the nodes and relay agents.
@@ -124,7 +141,9 @@ function clusterPicture(place, left) {
   }
   place.append(picture, arbiter);
   addEventListener("resize", () => show({}), { signal: left });
-  keep(place, left, (signal) => all("/v1/relays", "relays", {}, signal), (relays) => show({ relays }));
+  keep(place, left,
+    (signal) => all("/v1/relays", "relays", {}, signal),
+    (relays) => show({ relays }));
   return { show };
 }
 
@@ -158,7 +177,11 @@ function verdictOf(status, totals, alarms) {
   const running = `${nodes.filter((n) => n.alive).length} of ${many(nodes.length, "node")} running.`;
   if (!quorum) return ["bad", `As ${self} sees it: ${margin}.`, running];
   if (!Number(revision)) {
-    return ["bad", "The cluster has no configuration, and serves no client.", "Create the first under Settings."];
+    return [
+      "bad",
+      "The cluster has no configuration, and serves no client.",
+      "Create the first under Settings.",
+    ];
   }
   const steady = margin.replace(/ \(arbiter checked [^)]*\)/, ""); // A screen reader repeats each change.
   const tone = quorumClass(status) === "good" ? null : "warn";
@@ -168,7 +191,11 @@ function verdictOf(status, totals, alarms) {
   const critical = criticalOf(alarms) > 0;
   if (waiting) {
     const words = `${many(waiting, "device")} ${waiting === 1 ? "gets" : "get"} no address.`;
-    return [critical ? "bad" : "warn", el("a", { href: devicesOf({ state: "without_address" }) }, words), cluster];
+    return [
+      critical ? "bad" : "warn",
+      el("a", { href: devicesOf({ state: "without_address" }) }, words),
+      cluster,
+    ];
   }
   if (critical) return ["bad", "Some devices are not served correctly.", cluster];
   if (alarms.some((a) => a.kind === "reservation_booked" && !a.mute)) {

@@ -1,9 +1,13 @@
-// Moves a change of the configuration to the current revision, so that it keeps what others have changed meanwhile (design/admin.md#concurrent-edits-in-forms).
+// Moves a change of the configuration to the current revision, so that it keeps what others have changed
+// meanwhile (design/admin.md#concurrent-edits-in-forms).
 import { consult, get, Refused } from "./api.js";
 import { merge } from "./merge.js";
 
 /** @typedef {import("./preview.js").Diff} Diff */
-/** @typedef {{source?: string, name?: string, expected_revision?: string, rollback_revision?: string}} Request A DiffConfigRequest of the API. */
+/**
+ * @typedef {{source?: string, name?: string, expected_revision?: string, rollback_revision?: string}} Request
+ *   A DiffConfigRequest of the API.
+ */
 
 const heading = /^# Revision \d+ of the configuration.*\n/;
 
@@ -14,8 +18,9 @@ export const compared = (request) => consult("/v1/config:diff", { ...request, ch
 const stored = async (revision) => (await get("/v1/config", { revision })).revision;
 
 /**
- * rebased returns the request and its diff for a change that was written for the revision base. If the texts cannot be merged, or the change is a
- * rollback, the request stays the same, and the diff lists what it would undo.
+ * rebased returns the request and its diff for a change that was written for the revision base. If the texts
+ * cannot be merged, or the change is a rollback, the request stays the same, and the diff lists what it would
+ * undo.
  * @param {Request} request
  * @param {string} base
  * @returns {Promise<{request: Request, diff: Diff}>}
@@ -34,7 +39,8 @@ export async function rebased(request, base) {
     const fits = diff.revision === plain.diff.revision && diff.changes.every((c) => intended.has(c.path));
     return fits ? { request: merged, diff } : plain;
   } catch (e) {
-    if (e instanceof Refused && [400, 404].includes(e.status)) return plain; // The merged text is invalid, or the base is no longer kept.
+    // The merged text is invalid, or the base is no longer kept.
+    if (e instanceof Refused && [400, 404].includes(e.status)) return plain;
     throw e;
   }
 }

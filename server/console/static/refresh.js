@@ -48,7 +48,9 @@ export function doubtAll(error) {
  * @param {(data: Data) => void} draw
  * @param {Pace} [pace]
  */
-export function keep(place, left, load, draw, { every = 3000, patience = 4000, limit = 60_000, failed } = {}) {
+export function keep(place, left, load, draw,
+  { every = 3000, patience = 4000, limit = 60_000, failed } = {},
+) {
   /** @type {Parameters<typeof parts.add>[0]} */
   const part = { look, doubt };
   /** @type {number[]} */

@@ -33,7 +33,9 @@ export function report(result) {
     if (undo) perform("Undoing the change…", undo);
   };
   area().querySelector("#done")?.removeAttribute("id");
-  const line = el("div." + kind, { id: "done", role: kind === "problem" ? "alert" : "status", tabindex: -1 },
+  const line = el(
+    "div." + kind,
+    { id: "done", role: kind === "problem" ? "alert" : "status", tabindex: -1 },
     el("div", {}, words, undo && [" ", el("button.plain", { onclick: revert }, "Undo")]),
     el("button.plain", { onclick: close, "aria-label": "Dismiss this message" }, "✕"));
   area().append(line);
@@ -61,7 +63,9 @@ export async function perform(doing, act) {
   const page = location.hash.split("?")[0];
   /** @type {Element | undefined} */
   let sign;
-  const timer = setTimeout(() => { sign = report({ words: doing, kind: "pending" }); }, quick);
+  const timer = setTimeout(() => {
+    sign = report({ words: doing, kind: "pending" });
+  }, quick);
   clearResults();
   const { value, error } = await run(act, new Sender());
   clearTimeout(timer);
@@ -79,7 +83,9 @@ export async function perform(doing, act) {
 export function secret(text, caution) {
   const shown = el("pre.command", {}, text);
   const copy = el("button", {}, "Copy");
-  copy.onclick = () => navigator.clipboard.writeText(text)
-    .then(() => copy.replaceChildren("Copied"), () => getSelection()?.selectAllChildren(shown));
+  copy.onclick = () =>
+    navigator.clipboard.writeText(text).then(
+      () => copy.replaceChildren("Copied"),
+      () => getSelection()?.selectAllChildren(shown));
   return [shown, el("div.row", {}, copy, el("span.faint", {}, caution))];
 }

@@ -1,4 +1,5 @@
-// What an account that is restricted to subnets may change. The node decides. These rules only keep the pages from offering what the node would refuse.
+// What an account that is restricted to subnets may change. The node decides. These rules only keep the pages
+// from offering what the node would refuse.
 import { contains } from "./addresses.js";
 import { may, me } from "./api.js";
 
@@ -15,10 +16,12 @@ export const mayAt = (role, place) => mayWhere(role, (own) => contains(own, plac
  * mayIn reports whether the user has at least the given role for some address of a subnet.
  * @type {(role: string, subnet: string) => boolean}
  */
-export const mayIn = (role, subnet) => mayWhere(role, (own) => contains(own, subnet) || contains(subnet, own));
+export const mayIn = (role, subnet) =>
+  mayWhere(role, (own) => contains(own, subnet) || contains(subnet, own));
 
 /**
  * mayChangeReservation reports whether the user may change or delete a reservation.
  * @param {{address: string, prefix: string, subnet: string}} r
  */
-export const mayChangeReservation = (r) => mayAt("ROLE_EDITOR", r.address && !r.prefix && r.subnet !== "global" ? r.address : r.subnet);
+export const mayChangeReservation = (r) =>
+  mayAt("ROLE_EDITOR", r.address && !r.prefix && r.subnet !== "global" ? r.address : r.subnet);

@@ -60,10 +60,15 @@ export function remember(form) {
  * searchField creates the main field of a search form.
  * @type {(parameters: URLSearchParams, label: string, placeholder: string) => HTMLInputElement}
  */
-export const searchField = (parameters, label, placeholder) => el("input.grow", {
-  type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
-  "aria-label": label, placeholder,
-});
+export const searchField = (parameters, label, placeholder) =>
+  el("input.grow", {
+    type: "search",
+    name: "search",
+    value: parameters.get("search"),
+    autocomplete: "off",
+    "aria-label": label,
+    placeholder,
+  });
 
 /**
  * lister returns a function that loads the first page of a list, whose items are in the field name. rest
@@ -93,9 +98,13 @@ export const allSubnets = (signal) => all("/v1/subnets", "subnets", { stale: tru
 
 /** @type {(chosen: string | null, none: string, subnets: Message[]) => HTMLElement[]} */
 export function subnetOptions(chosen, none, subnets) {
-  const listed = !chosen || subnets.some((s) => s.prefix === chosen) ? subnets : [{ prefix: chosen }, ...subnets];
-  return [el("option", { value: "" }, none), ...listed.map((s) =>
-    el("option", { value: s.prefix, selected: s.prefix === chosen }, s.prefix, s.name && ` · ${s.name}`))];
+  const listed =
+    !chosen || subnets.some((s) => s.prefix === chosen) ? subnets : [{ prefix: chosen }, ...subnets];
+  return [
+    el("option", { value: "" }, none),
+    ...listed.map((s) =>
+      el("option", { value: s.prefix, selected: s.prefix === chosen }, s.prefix, s.name && ` · ${s.name}`)),
+  ];
 }
 
 /**
@@ -107,6 +116,8 @@ export function subnetChoice(chosen, left) {
   const select = el("select", { name: "subnet", "aria-label": "Subnet" }, subnetOptions(chosen, none, []));
   const load = async (/** @type {AbortSignal} */ signal) =>
     (await allSubnets(signal)).map(({ prefix, name }) => ({ prefix, name }));
-  keep(select, left, load, (list) => fill(select, subnetOptions(select.value, none, list)), { every: 30_000 });
+  keep(select, left, load, (list) => fill(select, subnetOptions(select.value, none, list)), {
+    every: 30_000,
+  });
   return select;
 }

@@ -45,17 +45,27 @@ const few = 5; // maximum number of rows for which a table has no filter
 /** @type {(column: string) => string} */
 const titleOf = (column) => column.replace(/^[#=-]+/, "");
 /** @type {(column: string) => string} */
-const classOf = (column) => [...column.slice(0, column.length - titleOf(column).length)].map((c) => ({ "#": "number", "-": "wide", "=": "desk" })[c])
-  .concat(titleOf(column) ? [] : "last").join(" ");
+const classOf = (column) =>
+  [...column.slice(0, column.length - titleOf(column).length)]
+    .map((c) => ({ "#": "number", "-": "wide", "=": "desk" })[c])
+    .concat(titleOf(column) ? [] : "last")
+    .join(" ");
 
 /** @type {(caption: string) => View} */
-const viewOf = (caption) =>
-  ({ column: -1, descending: false, text: "", number: 0, tokens: [], ...history.state?.[caption] });
+const viewOf = (caption) => ({
+  column: -1,
+  descending: false,
+  text: "",
+  number: 0,
+  tokens: [],
+  ...history.state?.[caption],
+});
 
 /**
- * table creates a table, which is shown as a list of cards on a phone. columns holds the titles: "#title" is a numeric column, "-title" is hidden on
- * phones, and "=title" is also hidden on tablets. A column without a title holds actions. Rows are sorted and filtered by the text of their cells, or
- * sorted by the number in a cell's attribute data-sort. The table's method update replaces the rows.
+ * table creates a table, which is shown as a list of cards on a phone. columns holds the titles: "#title" is
+ * a numeric column, "-title" is hidden on phones, and "=title" is also hidden on tablets. A column without a
+ * title holds actions. Rows are sorted and filtered by the text of their cells, or sorted by the number in a
+ * cell's attribute data-sort. The table's method update replaces the rows.
  * @type {(caption: string, columns: string[], rows: any[], none?: string, options?: Options) => Table}
  */
 export function table(caption, columns, rows, none = "Nothing here.", options = {}) {
@@ -67,7 +77,11 @@ export function table(caption, columns, rows, none = "Nothing here.", options = 
     element.ariaBusy = "true";
     source.complete().then(draw, complain);
   };
-  const { element, show, complain } = frame(caption, columns, none, view, { ...options, draw, lines: source.lines });
+  const { element, show, complain } = frame(caption, columns, none, view, {
+    ...options,
+    draw,
+    lines: source.lines,
+  });
   const update = (/** @type {any[]} */ now) => {
     source.replace(now);
     draw();
@@ -112,17 +126,20 @@ export function keepTable(place, left, caption, columns, none, remote) {
   const { element, show } = frame(caption, columns, none, view, { noun, filter: false, draw, lines });
   const content = remote.around(dense(element));
   const load = (/** @type {AbortSignal} */ signal) =>
-    remote.load({ order_by: order.value, page_size: remoteSize, page_token: view.tokens[view.number] }, signal);
-  const renew = keep(place, left, load, (answer) => {
-    const slice = remote.sliceOf(answer);
-    if (!slice.rows.length && view.number > 0) {
-      view.number--;
-      return draw();
-    }
-    view.tokens[view.number + 1] = answer.next_page_token;
-    show({ ...slice, first: view.number * remoteSize, more: Boolean(answer.next_page_token) });
-    if (!element.isConnected) fill(place, content);
-  }, { failed: showRefusal(place) });
+    remote.load({ order_by: order.value, page_size: remoteSize, page_token: view.tokens[view.number] },
+      signal);
+  const renew = keep(place, left, load,
+    (answer) => {
+      const slice = remote.sliceOf(answer);
+      if (!slice.rows.length && view.number > 0) {
+        view.number--;
+        return draw();
+      }
+      view.tokens[view.number + 1] = answer.next_page_token;
+      show({ ...slice, first: view.number * remoteSize, more: Boolean(answer.next_page_token) });
+      if (!element.isConnected) fill(place, content);
+    },
+    { failed: showRefusal(place) });
 }
 
 /**
@@ -141,36 +158,53 @@ export function dense(shown) {
  * @param {View} view
  * @param {Options} options
  */
-function inBrowser(columns, items, view, { cellsOf = (cells) => cells, csv, summary, words = () => "", rest, size = 100 }) {
+function inBrowser(columns, items, view,
+  { cellsOf = (cells) => cells, csv, summary, words = () => "", rest, size = 100 },
+) {
   const known = new WeakMap(); // The cells, texts and keys of a row are created when they are first needed.
   /** @type {(item: any) => {item: any, cells: unknown[], keys: Key[], text?: string}} */
-  const rowOf = (item) => known.get(item) ?? known.set(item, { item, cells: cellsOf(item), keys: [] }).get(item);
+  const rowOf = (item) =>
+    known.get(item) ?? known.set(item, { item, cells: cellsOf(item), keys: [] }).get(item);
   const selected = () => {
     const { column, descending, text } = view;
     const wanted = text.toLowerCase().split(/\s+/).filter(Boolean);
-    const found = !wanted.length ? items : items.filter((item) => {
-      const row = rowOf(item);
-      row.text ??= [textOf(row.cells.map((c) => [c, " "])), words(item)].join(" ").toLowerCase().replaceAll("\u202f", "");
-      return wanted.every((w) => row.text?.includes(w));
-    });
+    const found = !wanted.length
+      ? items
+      : items.filter((item) => {
+          const row = rowOf(item);
+          row.text ??= [textOf(row.cells.map((c) => [c, " "])), words(item)]
+            .join(" ")
+            .toLowerCase()
+            .replaceAll("\u202f", "");
+          return wanted.every((w) => row.text?.includes(w));
+        });
     if (column < 0) return found;
     /** @type {[Key, any][]} */
-    const keyed = found.map(rowOf).map((row) => [row.keys[column] ??= keyOf(row.cells[column], columns[column]), row.item]);
-    return keyed.sort(([a], [b]) => Number(a === "") - Number(b === "") || (descending ? compare(b, a) : compare(a, b))).map(([, item]) => item);
+    const keyed = found
+      .map(rowOf)
+      .map((row) => [(row.keys[column] ??= keyOf(row.cells[column], columns[column])), row.item]);
+    return keyed
+      .sort(([a], [b]) => Number(a === "") - Number(b === "") || (descending ? compare(b, a) : compare(a, b)))
+      .map(([, item]) => item);
   };
   /** @type {Promise<any[]> | null} */
   let loading;
   const complete = async () => {
     if (!rest) return;
-    const others = await (loading ??= rest().finally(() => { loading = null; }));
+    const others = await (loading ??= rest().finally(() => {
+      loading = null;
+    }));
     if (rest !== undefined) items = items.concat(others); // Another caller may have added them.
     rest = undefined;
   };
-  const lacksRows = () => Boolean(rest && (view.column >= 0 || view.text || (view.number + 1) * size > items.length));
+  const lacksRows = () =>
+    Boolean(rest && (view.column >= 0 || view.text || (view.number + 1) * size > items.length));
   return {
     complete,
     lacksRows,
-    replace(/** @type {any[]} */ now) { items = now; },
+    replace(/** @type {any[]} */ now) {
+      items = now;
+    },
     /** @returns {Slice | undefined} nothing while rows are lacking */
     slice() {
       if (lacksRows()) return undefined;
@@ -192,10 +226,14 @@ function inBrowser(columns, items, view, { cellsOf = (cells) => cells, csv, summ
       await complete();
       const found = selected();
       const given = csv?.(found);
-      if (given) return [Object.keys(given), ...found.map((item) => Object.values(given).map((value) => value(item)))];
+      if (given)
+        return [Object.keys(given), ...found.map((item) => Object.values(given).map((value) => value(item)))];
       /** @type {<T>(cells: T[]) => T[]} */
       const titled = (cells) => cells.filter((_, i) => titleOf(columns[i]));
-      return [titled(columns).map(titleOf), ...found.map((item) => titled(rowOf(item).cells).map((c) => tidy(textOf(c))))];
+      return [
+        titled(columns).map(titleOf),
+        ...found.map((item) => titled(rowOf(item).cells).map((c) => tidy(textOf(c)))),
+      ];
     },
   };
 }
@@ -215,33 +253,52 @@ function frame(caption, columns, none, view, { noun, filter = "Filter", draw, li
     if (element.closest("main")) history.replaceState({ ...history.state, [caption]: view }, "");
     draw();
   };
-  const sort = (/** @type {number} */ column) => { // The third click restores the original order.
+  const sort = (/** @type {number} */ column) => {
+    // The third click restores the original order.
     const again = view.column === column;
     view.column = again && view.descending ? -1 : column;
     view.descending = again && !view.descending;
     turn(0);
   };
-  const heads = columns.map((c, i) => el("th", { scope: "col", role: "columnheader", class: classOf(c) },
-    titleOf(c) ? el("button", { type: "button", onclick: () => sort(i) }, titleOf(c)) : el("span.unseen", {}, "Actions")));
+  const heads = columns.map((c, i) =>
+    el("th",
+      { scope: "col", role: "columnheader", class: classOf(c) },
+      titleOf(c)
+        ? el("button", { type: "button", onclick: () => sort(i) }, titleOf(c))
+        : el("span.unseen", {}, "Actions")));
   const body = el("tbody", { role: "rowgroup" });
   // The ARIA roles keep it a table for screen readers when it is shown as cards.
-  const grid = el("table", { role: "table", "aria-label": caption }, el("thead", { role: "rowgroup" }, el("tr", { role: "row" }, heads)), body);
+  const grid = el("table", { role: "table", "aria-label": caption },
+    el("thead", { role: "rowgroup" }, el("tr", { role: "row" }, heads)),
+    body);
   const empty = el("p.empty", {});
   const trouble = el("div", {});
   const totals = el("span.totals", { role: "status" });
-  const input = el("input", { type: "search", value: view.text, placeholder: filter, "aria-label": `Filter: ${caption}`, autocomplete: "off",
-    onkeydown: (/** @type {KeyboardEvent} */ event) => event.key === "Enter" && event.preventDefault(), // Enter would confirm a dialog.
+  const input = el("input", {
+    type: "search",
+    value: view.text,
+    placeholder: filter,
+    "aria-label": `Filter: ${caption}`,
+    autocomplete: "off",
+    // Enter would confirm a dialog.
+    onkeydown: (/** @type {KeyboardEvent} */ event) => event.key === "Enter" && event.preventDefault(),
     oninput: () => {
       view.text = input.value;
       turn(0);
-    } });
+    },
+  });
   const complain = (/** @type {Error} */ e) => {
     element.ariaBusy = null;
     fill(trouble, problem(e));
   };
   const counter = el("button.plain", { type: "button", hidden: true }, "Count all");
-  const save = el("button.export", { type: "button", "aria-label": `Export CSV: ${caption}`,
-    onclick: () => perform("Exporting the table…", async () => saveCSV(caption, await lines())) }, "Export CSV");
+  const save = el("button.export",
+    {
+      type: "button",
+      "aria-label": `Export CSV: ${caption}`,
+      onclick: () => perform("Exporting the table…", async () => saveCSV(caption, await lines())),
+    },
+    "Export CSV");
   const tools = el("div.tools", {}, filter && input, totals, counter, save);
   const range = el("span", {});
   /** @type {(title: string, by: number) => HTMLElement} */
@@ -261,26 +318,42 @@ function frame(caption, columns, none, view, { noun, filter = "Filter", draw, li
 
   const drawn = new WeakMap();
   /** @type {(cells: unknown[]) => HTMLElement} */
-  const rowOf = (cells) => drawn.get(cells) ?? drawn.set(cells, el("tr", { role: "row" }, cells.map((c, i) =>
-    el("td", { role: "cell", class: classOf(columns[i]), "data-title": titleOf(columns[i]) }, c)))).get(cells);
+  const rowOf = (cells) =>
+    drawn.get(cells) ??
+    drawn
+      .set(cells,
+        el("tr", { role: "row" },
+          cells.map((c, i) =>
+            el("td", { role: "cell", class: classOf(columns[i]), "data-title": titleOf(columns[i]) }, c))))
+      .get(cells);
   const show = (/** @type {Slice | undefined} */ page) => {
     if (!page) return;
     const { rows, first, total, all = total, more, complete, summary } = page;
     element.ariaBusy = null;
-    heads.forEach((th, i) => { th.ariaSort = i !== view.column ? null : view.descending ? "descending" : "ascending"; });
+    heads.forEach((th, i) => {
+      th.ariaSort = i !== view.column ? null : view.descending ? "descending" : "ascending";
+    });
     const shown = rows.map(rowOf);
-    if (shown.length !== body.children.length || shown.some((tr, i) => tr !== body.children[i])) fill(body, shown);
+    if (shown.length !== body.children.length || shown.some((tr, i) => tr !== body.children[i]))
+      fill(body, shown);
     fill(trouble);
     [grid.hidden, empty.hidden, scroll.tabIndex] = [!rows.length, rows.length > 0, rows.length ? 0 : -1];
     empty.textContent = rows.length ? "" : all ? "No row matches the filter." : none;
     tools.hidden = all <= (noun ? 0 : few) && !view.text;
-    const words = [(total < all ? `${count(total)} of ` : "") + many(all, noun ?? "row") + (complete ? ", and more" : ""), summary].filter(Boolean).join(" · ");
+    const words = [
+      (total < all ? `${count(total)} of ` : "") + many(all, noun ?? "row") + (complete ? ", and more" : ""),
+      summary,
+    ]
+      .filter(Boolean)
+      .join(" · ");
     if (totals.textContent !== words) totals.textContent = words;
     counter.hidden = !complete;
     counter.onclick = () => complete?.().then(draw, complain);
     pager.hidden = !first && !more;
-    range.textContent = `${count(first + 1)}–${count(first + rows.length)}` + (complete ? "" : ` of ${count(total)}`);
-    [previous.ariaDisabled, next.ariaDisabled] = [String(!first), String(!more)]; // Disabled buttons would lose the focus.
+    range.textContent =
+      `${count(first + 1)}–${count(first + rows.length)}` + (complete ? "" : ` of ${count(total)}`);
+    // Disabled buttons would lose the focus.
+    [previous.ariaDisabled, next.ariaDisabled] = [String(!first), String(!more)];
   };
   return { element, show, complain };
 }
@@ -292,7 +365,7 @@ function frame(caption, columns, none, view, { noun, filter = "Filter", draw, li
 function textOf(cell) {
   if (cell == null || cell === false) return "";
   if (Array.isArray(cell)) return cell.map(textOf).join("");
-  if (!(cell instanceof Element)) return cell instanceof Node ? cell.textContent ?? "" : String(cell);
+  if (!(cell instanceof Element)) return cell instanceof Node ? (cell.textContent ?? "") : String(cell);
   if (cell.matches("button, summary")) return "";
   if (cell.matches("time.relative")) return cell.getAttribute("title") ?? "";
   const text = textOf([...cell.childNodes]);
@@ -309,7 +382,8 @@ const tidy = (text) => text.replaceAll("\u202f", "").replace(/\s+/g, " ").trim()
 function keyOf(cell, column) {
   const given = [cell].flat(Infinity).find((c) => c?.dataset?.sort != null)?.dataset.sort;
   const text = given ?? tidy(textOf(cell));
-  if (given != null || classOf(column).includes("number")) return Number.isNaN(parseFloat(text)) ? "" : parseFloat(text);
+  if (given != null || classOf(column).includes("number"))
+    return Number.isNaN(parseFloat(text)) ? "" : parseFloat(text);
   return text === "–" ? "" : text.replace(/^[0-9a-f]*(:[0-9a-f]*){2,}/i, decimal);
 }
 
@@ -319,7 +393,9 @@ function keyOf(cell, column) {
  */
 function decimal(address) {
   const [head, tail] = address.split("::").map((part) => part.split(":").filter(Boolean));
-  const groups = tail ? [...head, ...Array(Math.max(0, 8 - head.length - tail.length)).fill("0"), ...tail] : head;
+  const groups = tail
+    ? [...head, ...Array(Math.max(0, 8 - head.length - tail.length)).fill("0"), ...tail]
+    : head;
   return "999." + groups.map((g) => parseInt(g, 16)).join(".");
 }
 
@@ -327,11 +403,12 @@ function decimal(address) {
 
 const collator = new Intl.Collator("en", { numeric: true });
 /** @type {(a: Key, b: Key) => number} */
-const compare = (a, b) => (typeof a === "number" && typeof b === "number" ? a - b : collator.compare(String(a), String(b)));
+const compare = (a, b) =>
+  typeof a === "number" && typeof b === "number" ? a - b : collator.compare(String(a), String(b));
 
 /**
- * saveCSV downloads lines as a CSV file (RFC 4180). The byte order mark makes Excel read the file as UTF-8. A value that a spreadsheet would run as a
- * formula gets an apostrophe, because clients choose their own names.
+ * saveCSV downloads lines as a CSV file (RFC 4180). The byte order mark makes Excel read the file as UTF-8. A
+ * value that a spreadsheet would run as a formula gets an apostrophe, because clients choose their own names.
  * @type {(caption: string, lines: unknown[][]) => void}
  */
 function saveCSV(caption, lines) {
@@ -339,5 +416,8 @@ function saveCSV(caption, lines) {
     const text = String(value ?? "").replace(/^(?!-\d+$)[=+\-@\t\r]/, "'$&");
     return /[",;\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
   };
-  download(caption.split(",")[0].toLowerCase().replace(/\W+/g, "-") + ".csv", "text/csv", ["\ufeff", ...lines.map((line) => line.map(cell).join(",") + "\r\n")]);
+  download(caption.split(",")[0].toLowerCase().replace(/\W+/g, "-") + ".csv", "text/csv", [
+    "\ufeff",
+    ...lines.map((line) => line.map(cell).join(",") + "\r\n"),
+  ]);
 }

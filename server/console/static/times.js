@@ -18,12 +18,25 @@ const timeInUTC = /(\d{4}-\d\d-\d\d) (\d\d:\d\d)(:\d\d)? UTC/g;
  * localised rewrites the times in a sentence of the node.
  * @param {string} sentence
  */
-export const localised = (sentence) => sentence.replace(timeInUTC,
-  (_, day, minute, second) => when(`${day}T${minute}${second ?? ""}Z`, Boolean(second)));
+export const localised = (sentence) =>
+  sentence.replace(timeInUTC, (_, day, minute, second) =>
+    when(`${day}T${minute}${second ?? ""}Z`, Boolean(second)));
 
 /** The fields of the API that hold sentences. No form sends them back, so rewriting changes no data. */
-const sentences = new Set(["address_loss", "advice", "description", "message", "notes", "reason", "remedy",
-  "summary", "text", "trouble", "warnings", "why"]);
+const sentences = new Set([
+  "address_loss",
+  "advice",
+  "description",
+  "message",
+  "notes",
+  "reason",
+  "remedy",
+  "summary",
+  "text",
+  "trouble",
+  "warnings",
+  "why",
+]);
 
 /** @type {(value: any, name?: string) => any} */
 function rewritten(value, name = "") {

@@ -39,21 +39,30 @@ export function tokenTable(tokens) {
     el("span.tight", {}, when(t.expire_time)),
     menu(`token ${t.id}`, () => [["Revoke", () => revoke(t), true]]),
   ]);
-  return table("Tokens and logins", ["ID", "Account", "For", "Role", "-Created", "Expires", ""], rows,
-    "There are no tokens or logins.", { noun: "token" });
+  return table("Tokens and logins",
+    ["ID", "Account", "For", "Role", "-Created", "Expires", ""],
+    rows,
+    "There are no tokens or logins.",
+    { noun: "token" });
 }
 
 /** @param {Message} t */
 function revoke(t) {
   const what = `${t.login ? "login" : "token"} ${t.id} of ${t.account}`;
-  const effect = t.login ? "Its user must log in again."
+  const effect = t.login
+    ? "Its user must log in again."
     : "Programs that use it are refused at once. This cannot be undone.";
   const own = "It belongs to your own account. If this browser uses it, you are logged out.";
   const content = [el("p", {}, effect), isOwn(t.account) && el("p.warn", {}, own)];
-  return ask(`Revoke the ${what}?`, content, "Revoke", async (_, send) => {
-    await send.remove("/v1/tokens/" + t.id);
-    return `The ${what} was revoked.`;
-  }, true);
+  return ask(
+    `Revoke the ${what}?`,
+    content,
+    "Revoke",
+    async (_, send) => {
+      await send.remove("/v1/tokens/" + t.id);
+      return `The ${what} was revoked.`;
+    },
+    true);
 }
 
 /**
@@ -69,7 +78,8 @@ export function addToken(accounts) {
     field("days", { type: "number", required: true, min: 1, max: 3650, value: 90 }, "Valid for days"));
   return ask("New token", fields, "Create", async ({ account, name, days }, send) => {
     const made = await send.post("/v1/tokens", { account, name, valid_for: `${Number(days) * 86_400}s` });
-    const created = `The token for ${account} was created, and expires at ${when(made.api_token.expire_time)}.`;
+    const created =
+      `The token for ${account} was created, and expires at ` + `${when(made.api_token.expire_time)}.`;
     return { words: [el("p", {}, created), secret(made.token, "Copy it now: it cannot be shown again.")] };
   });
 }

@@ -74,11 +74,13 @@ export function keepTopBar(left, { expired, rightsChanged }) {
     Promise.all([get("/v1/alarms", {}, signal), get("/v1/whoami", {}, signal)]);
   const critical = part("#critical");
   const grey = () => critical.classList.toggle("old", true); // The margin gives the reason.
-  keep(critical, left, load, ([{ alarms }, user]) => {
-    const before = rights();
-    critical.classList.remove("old");
-    showCritical(alarms);
-    Object.assign(me, user);
-    if (rights() !== before) rightsChanged();
-  }, { failed: grey });
+  keep(critical, left, load,
+    ([{ alarms }, user]) => {
+      const before = rights();
+      critical.classList.remove("old");
+      showCritical(alarms);
+      Object.assign(me, user);
+      if (rights() !== before) rightsChanged();
+    },
+    { failed: grey });
 }

@@ -1,4 +1,5 @@
-// Splits lines of YAML into parts for highlighting. It knows the YAML that configurations use, and validates nothing: the node does that.
+// Splits lines of YAML into parts for highlighting. It knows the YAML that configurations use, and validates
+// nothing: the node does that.
 
 /** @typedef {[kind: "" | "key" | "text" | "literal" | "comment" | "mark", text: string]} Part */
 
@@ -10,10 +11,12 @@ const plainInFlow = /(?:[^:\s,[\]{}]|:(?![\s,[\]{}]|$)|\s+(?=[^\s#,[\]{}]))+/y;
 const mark = /[-?:](?=\s|$)|[[\]{}]|[&*!][^\s,[\]{}]+/y;
 const markInFlow = /[,:]/y;
 const blockStart = /[|>][-+\d]*(?=\s+#|\s*$)/y;
-const literal = /^(?:true|false|on|off|null|infinite|\d[\w.%/-]*|[\da-f]*:[\da-f:./-]+)$/i; // also addresses, ranges and durations
+// also addresses, ranges and durations
+const literal = /^(?:true|false|on|off|null|infinite|\d[\w.%/-]*|[\da-f]*:[\da-f:./-]+)$/i;
 
 /**
- * scanner returns a function that splits one line after the other. The parts of a line always add up to the line.
+ * scanner returns a function that splits one line after the other. The parts of a line always add up to the
+ * line.
  * @returns {(line: string) => Part[]}
  */
 export function scanner() {
@@ -39,7 +42,8 @@ export function scanner() {
       const start = at;
       if (take("", /\s+/y) || take("comment", /#.*/sy)) continue;
       if (take("mark", blockStart)) block = column;
-      else if (take("mark", mark) || (depth > 0 && take("mark", markInFlow))) depth = Math.max(0, depth + Number("[{".includes(head[start])) - Number("]}".includes(head[start])));
+      else if (take("mark", mark) || (depth > 0 && take("mark", markInFlow)))
+        depth = Math.max(0, depth + Number("[{".includes(head[start])) - Number("]}".includes(head[start])));
       else if (take("text", quoted) || take("", depth ? plainInFlow : plain) || take("", /./sy)) {
         const part = parts[parts.length - 1];
         if (head[at] === ":") [part[0], column] = ["key", start];

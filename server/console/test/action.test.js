@@ -33,7 +33,9 @@ test("Cancel during a dry run keeps the real change from being sent", async () =
     await change(send);
   };
   assert.equal(await ending(act, 500), "Cancelled. Nothing was changed.");
-  assert.deepEqual(changes.map((c) => c.path), ["/v1/things?validate_only=true"]);
+  assert.deepEqual(
+    changes.map((c) => c.path),
+    ["/v1/things?validate_only=true"]);
 });
 
 test("Cancel after the change is sent ends with the true result", async () => {
@@ -69,7 +71,12 @@ test("the page is renewed after an action", async () => {
   /** @type {any} */
   const classList = { toggle() {}, remove() {} };
   let shown = 0;
-  keep({ classList }, left.signal, async () => changes.length, (n) => { shown = n; }, { every: 60_000 });
+  keep({ classList }, left.signal,
+    async () => changes.length,
+    (n) => {
+      shown = n;
+    },
+    { every: 60_000 });
   await ending(change);
   left.abort();
   assert.equal(shown, 1);

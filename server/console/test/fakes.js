@@ -8,7 +8,7 @@ import { setImmediate } from "node:timers/promises";
 // Browsers have this function, and Node.js since release 21.
 Map.groupBy ??= (items, keyOf) => {
   const groups = new Map();
-  [...items].forEach((item, i) => groups.set(keyOf(item, i), [...groups.get(keyOf(item, i)) ?? [], item]));
+  [...items].forEach((item, i) => groups.set(keyOf(item, i), [...(groups.get(keyOf(item, i)) ?? []), item]));
   return groups;
 };
 
@@ -33,7 +33,10 @@ async function settle() {
 }
 
 /** @type {<T>(ms: number, value?: T) => Promise<T | undefined>} */
-export const after = (ms, value) => new Promise((resolve) => { setTimeout(() => resolve(value), ms); });
+export const after = (ms, value) =>
+  new Promise((resolve) => {
+    setTimeout(() => resolve(value), ms);
+  });
 
 export const never = () => new Promise(() => {});
 
@@ -51,7 +54,8 @@ export function fakeNode(answer) {
     signal?.throwIfAborted();
     const request = { method, path: String(path), body: body && JSON.parse(String(body)) };
     if (!["GET", "HEAD"].includes(method)) changes.push(request);
-    const aborted = new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));
+    const aborted = new Promise((_, reject) =>
+      signal?.addEventListener("abort", () => reject(signal.reason)));
     const content = await Promise.race([answer(request), aborted]);
     return content instanceof Response ? content : Response.json(content ?? {});
   };

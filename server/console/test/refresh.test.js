@@ -16,7 +16,9 @@ function kept(answer, load = (signal) => get("/v1/things", {}, signal)) {
   const part = { answer, grey: false, requests: 0, drawn: /** @type {number[]} */ ([]) };
   /** @type {any} */
   const classList = {
-    toggle: (/** @type {string} */ _, /** @type {boolean} */ on) => { part.grey = on; },
+    toggle: (/** @type {string} */ _, /** @type {boolean} */ on) => {
+      part.grey = on;
+    },
     remove() {},
   };
   fakeNode(() => {
@@ -31,7 +33,9 @@ function kept(answer, load = (signal) => get("/v1/things", {}, signal)) {
 test("a page that was opened during an outage fills within one period after it", async () => {
   const part = kept(() => refusal(503, "no quorum"));
   await pass(20_000);
-  assert.deepEqual(doubts().map((d) => [d.error.message, d.since]), [["no quorum", 0]]);
+  assert.deepEqual(
+    doubts().map((d) => [d.error.message, d.since]),
+    [["no quorum", 0]]);
   part.answer = () => ({ n: 1 });
   await pass(1000);
   assert.deepEqual([part.drawn, part.grey, doubts()], [[1], false, []]);

@@ -21,7 +21,8 @@ const seen = {
 };
 
 /** @param {object} theirs the fields that somebody else has changed */
-const nodeWith = (theirs) => fakeNode(() => ({ reservations: [{ ...seen, ...theirs, record_revision: "2" }] }));
+const nodeWith = (theirs) =>
+  fakeNode(() => ({ reservations: [{ ...seen, ...theirs, record_revision: "2" }] }));
 
 /** @param {object} mine */
 const edit = (mine) => save(seen, editsBetween(seen, { ...seen, ...mine }), {}, new Sender());
@@ -29,7 +30,9 @@ const edit = (mine) => save(seen, editsBetween(seen, { ...seen, ...mine }), {}, 
 test("a change of one label keeps the other labels, including one that a colleague has added", async () => {
   const changes = nodeWith({ labels: { ...seen.labels, room: "4" } });
   await edit({ labels: { rack: "c1", owner: "ada" } });
-  assert.deepEqual(changes.map((c) => c.body), [{ labels: { rack: "c1", owner: "ada", room: "4" } }]);
+  assert.deepEqual(
+    changes.map((c) => c.body),
+    [{ labels: { rack: "c1", owner: "ada", room: "4" } }]);
   assert.match(changes[0].path, /record_revision=2/);
 });
 

@@ -8,7 +8,8 @@ import { merge } from "../static/merge.js";
 import { fakeNode } from "./fakes.js";
 
 test("a merge has the changes of both texts", () => {
-  for (const texts of [ // base, mine, theirs, result
+  for (const texts of [
+    // base, mine, theirs, result
     ["a|b|c|", "A|b|c|", "a|B|c|", "A|B|c|"],
     ["a|b|c|d|e|", "A|b|c|d|E|", "a|b|d|e|", "A|b|d|E|"],
     ["a|", "a|m|", "a|t|", "a|t|m|"],
