@@ -116,7 +116,7 @@ func TestForms(t *testing.T) {
 		wrongInput{"pools", "10.69.0.9-10.69.0.1", "ends before it begins"}, wrongInput{"routers", "router", "address"},
 		wrongInput{"dns_servers", "10.67.0", "address"}, wrongInput{"relays", "10.69.0", "address"},
 		wrongInput{"lease_time", "8 apples", "8"}, wrongInput{"lease_time", "8", "8"}, wrongInput{"name", long[:256], "255"})
-	b.discard()
+	b.press("Cancel")
 	b.do("one of them", click(`//td/a[text()="10.67.0.0/16"]`))
 	b.press("Change subnet…")
 	b.do("the form", chromedp.WaitVisible("dialog [name=routers]"))

@@ -99,6 +99,6 @@ func TestLostAnswer(t *testing.T) {
 				`.catch((e) => e.message.split(".")[0])`,
 				"This node is not responding, so the change was not sent")
 		}
-		b.discard()
+		b.press("Cancel")
 	}
 }

@@ -27,7 +27,7 @@ func TestConsole_Restart(t *testing.T) {
 	b.open("Reservations")
 	b.press("New reservation…")
 	b.fill("address", "10.70.0.11")
-	b.fill("hardware", serverCard(1))
+	b.do("type", chromedp.SendKeys("dialog [name=hardware]", serverCard(1)))
 	b.press("Reserve")
 	b.reads("dialog .problem", "This node is not responding")
 	for _, n := range r.Nodes() {
