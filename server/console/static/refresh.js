@@ -16,6 +16,7 @@ import { Unanswered } from "./api.js";
  */
 
 const restFactor = 10; // A part spends at most about a tenth of the time in requests.
+const restMax = 30_000; // ms
 const remembered = 3; // durations of requests. The shortest counts, so that an outage slows nothing down.
 
 /** @type {Set<{look: () => Promise<void>, doubt: (error: Error) => void, doubted?: Doubt}>} */
@@ -59,8 +60,8 @@ export function keep(place, left, load, draw,
   let timer = 0;
   let since = 0;
   let drawn = "";
-  const usual = () => (durations.length ? Math.min(...durations) : 0);
-  const pause = () => Math.max(every, restFactor * usual());
+  const usual = () => (durations.length > 1 ? Math.min(...durations) : 0);
+  const pause = () => Math.max(every, Math.min(restMax, restFactor * usual()));
 
   /** @param {Error} [error] */
   function doubt(error) {

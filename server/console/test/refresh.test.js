@@ -71,10 +71,18 @@ test("one slow answer does not delay the next request", async () => {
   assert.deepEqual(part.drawn, [1, 2, 3]);
 });
 
+test("a slow first answer does not delay the next request", async () => {
+  const part = kept(() => after(3000, { n: 1 }));
+  await pass(1000);
+  part.answer = () => ({ n: 2 });
+  await pass(3500);
+  assert.deepEqual(part.drawn, [1, 2]);
+});
+
 test("a request that is always slow is repeated less often", async () => {
   const part = kept(() => after(1000, { n: 1 }));
   await pass(20_000);
-  assert.equal(part.requests, 2);
+  assert.equal(part.requests, 3);
 });
 
 test("an answer that a newer request has overtaken is not drawn", async () => {
