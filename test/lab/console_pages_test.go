@@ -63,7 +63,8 @@ const layoutFaults = `(() => {
   const visible = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.checkVisibility());
   const data = visible("main :is(tbody tr, dl, .map, .editor, .problem, .done, .empty, .dev, .survival, article)")[0];
   const top = Math.round(data?.getBoundingClientRect().top + scrollY);
-  if (innerWidth < 640 && top > 0.4 * innerHeight) found.push("the data begins at " + top + " pixels, below the first 40 % of the screen");
+  const doubted = visible("#doubts").length > 0; // The notice about old data comes first.
+  if (!doubted && innerWidth < 640 && top > 0.4 * innerHeight) found.push("the data begins at " + top + " pixels, below the first 40 % of the screen");
   for (const e of visible("input:not([type=search])")) {
     if (/\d/.test(e.placeholder) && !e.parentElement.querySelector(".inherited")) found.push("an example looks like a value: " + e.outerHTML);
   }

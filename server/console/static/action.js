@@ -1,4 +1,5 @@
-// The one way to run an action. Only an action can send a change (design/console.md#actions).
+// The one way to run an action. Only its Sender can send a change, so no form can forget Cancel. A change
+// that was sent is never aborted, because the node may have made it.
 import { exchange, query, read, Refused, Unanswered } from "./api.js";
 import { renewAll } from "./refresh.js";
 

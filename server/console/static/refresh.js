@@ -1,4 +1,5 @@
-// The one way to keep a part of a page current (design/console.md#current-data).
+// The one way to keep a part of a page current. No page has a timer of its own. The console polls, because
+// each request then stands alone: any node can answer it, and nothing must be resumed after an outage.
 import { Unanswered } from "./api.js";
 
 /**

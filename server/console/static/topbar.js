@@ -1,4 +1,5 @@
 // The state of the cluster in the top bar. It also notices the end of an outage, and of the login.
+// No other request ends the login, because the status 401 may also mean a wrong password.
 import { criticalOf } from "./alarms.js";
 import { cluster, get, hasStatus, me, Refused, Unanswered } from "./api.js";
 import { el, fill, many, quorumClass, write } from "./dom.js";
