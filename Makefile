@@ -117,6 +117,7 @@ scripts:
 	@.ci/scripts
 
 script-tests:
+	@command -v node >/dev/null || .ci/packages nodejs
 	node --test server/console/test/*.test.js
 
 compat:

@@ -87,7 +87,7 @@ func TestManual_SearchFindsThePage(t *testing.T) {
 	for query, want := range map[string]string{
 		"add node":                 "operations/install.md",
 		"back up":                  "operations/backup.md",
-		"change lease time":        "operations/changes.md",
+		"change lease time":        "operations/leases.md",
 		"who had an ip":            "operations/history.md",
 		"how do I upgrade":         "operations/upgrade.md",
 		"how to migrate from kea?": "operations/migrate-kea.md",

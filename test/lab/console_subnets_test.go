@@ -184,7 +184,7 @@ func (j dailyJobs) blockAndUnblock() string {
 	j.confirm("Block")
 	j.see("This device is blocked")
 	j.picture("blocked-device")
-	start("excluded by a class")
+	start("the device is blocked")
 
 	j.goTo("blocked")
 	j.until(fmt.Sprintf(`text("tbody").includes(%q)`, reason))

@@ -95,7 +95,8 @@ function withoutNodes() {
   const names = nodes.filter((n) => !n.alive).map((n) => n.name);
   if (!names.length) return place;
   const members = `${names.join(" and ")}, which ${names.length > 1 ? "are" : "is"} not responding`;
-  const offer = `Free the address without ${members}. The old device stays off until its booking ends.`;
+  const offer = `Free the address without ${members}. ` +
+    "The old device stays off until its booking and grace period end.";
   fill(place,
     may("ROLE_ADMINISTRATOR")
       ? checkBox("without_nodes", names.join(" "), offer)

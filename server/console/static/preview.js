@@ -137,7 +137,7 @@ function show({ title, request, diff, action, note, current, grave }, act, comme
       changes(diff),
       lines && [el("h2", {}, "In the text"), lines],
       el("p", {},
-        manual("operations/configuration-details.md#the-report-of-config-diff", "How to read this preview"))),
+        manual("operations/configuration.md#which-clients-would-notice", "How to read this preview"))),
     action,
     informed,
     grave,
