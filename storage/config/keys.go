@@ -21,8 +21,9 @@ var topKeys = slices.Concat(
 		{
 			Key: Key{Name: "booking.factor", Text: "The length of a booking, as a multiple of the lease time. " +
 				"As the usage of a pool rises from 60% to 85%, the factor for that pool falls to 1. If you " +
-				"omit this key, the factor is at most 2: once more than a tenth of a pool is in use, a client " +
-				"is booked for no longer than it has stayed, but at least for its lease time."},
+				"omit this key, the factor is at most 2, and a further limit applies in pools that are more than a " +
+				"tenth full. There, a booking is no longer than the time for which the client has had its address, but " +
+				"is at least the lease time."},
 			field: plain(factors, func(c *Config) *uint32 { return &c.Booking.FactorPercent }),
 		},
 		{
@@ -39,8 +40,8 @@ var topKeys = slices.Concat(
 		{
 			Key: Key{Name: "renewals", Default: "local", Text: "With `local`, a node answers a renewal on " +
 				"its own if the booking still covers at least half of the lease time. For an address of a " +
-				"pool, it must cover all but a minute, unless `booking.factor` is set. With `committed`, " +
-				"every renewal waits for the Raft log."},
+				"pool, the booking must cover the lease time minus one minute, unless `booking.factor` is set. With " +
+				"`committed`, every renewal waits for the Raft log."},
 			field: plain(oneOf(RenewalsLocal, RenewalsCommitted), func(c *Config) *RenewalMode { return &c.Renewals }),
 		},
 		{
@@ -244,20 +245,20 @@ var groupKeys = []Key{
 			"needs feature level 8.\n" +
 			"A client that requests a lease time gets that " +
 			"time, limited by `min` and `max`. `min` <= `default` <= `max` must hold at every level. If " +
-			"`default` or `min` is not set at a level or above, it adapts to the others: with `{max: 30m}`, " +
-			"`default` is 30m, too.",
+			"`default` or `min` is set neither at a level nor above it, that key adapts to the keys that are set: " +
+			"with `{max: 30m}`, `default` is 30m, too.",
 	},
 	{
 		Name: "probe", Source: "RFC 2131 §2.2, §3.1",
 		Text: "Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers " +
-			"another if a device answers. `probe` replaces that ping: `{icmp: off}` checks nothing. With `icmp` " +
-			"or `arp` on, an address at which another device answers is taken out of service, as after a " +
-			"DHCPDECLINE. See docs/operations/conflicts.md.",
+			"another address if a device answers. Any key of `probe` replaces that default ping, so with `{icmp: " +
+			"off}` nothing is checked. With `icmp` or `arp` on, an address at which another device answers is taken " +
+			"out of service, as after a DHCPDECLINE. See docs/operations/conflicts.md.",
 	},
 	{
 		Name: "without-quorum",
-		Text: "What a node serves while it has no quorum, besides the rest of each booking. See " +
-			"docs/operations/power-cut.md.",
+		Text: "What a node serves while it has no quorum, in addition to renewing leases within their bookings. " +
+			"See docs/operations/power-cut.md.",
 	},
 	{
 		Name: "bootp", Source: "RFC 951",

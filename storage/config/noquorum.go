@@ -45,13 +45,15 @@ var withoutQuorumKeys = []Entry[Subnet]{
 		Key: Key{Name: "without-quorum.reservations", Default: "off", Family: IPv4Only,
 			Since: feature.WithoutQuorum,
 			Text: "Let a node without a quorum give reserved devices their addresses, even after a restart. The " +
-				"price: if you change or remove such a reservation, its address goes to another device only " +
-				"after every node has applied the change or has been removed, and `lease` has passed."},
+				"price: if you change or remove such a reservation, another device has to wait for the address. Every " +
+				"node must have applied the change or have been removed, and the time in `without-quorum.lease` must " +
+				"have passed."},
 		field: toggle(func(s *Subnet) *bool { return &s.WithoutQuorum.Reservations }),
 	},
 	{
 		Key: Key{Name: "without-quorum.lease", Default: "10m", Family: IPv4Only, Since: feature.WithoutQuorum,
-			Text: "The lease time that such a node grants, unless the device's usual lease time is shorter."},
+			Text: "The lease time that a node without a quorum grants to a reserved device, unless the device's " +
+				"usual lease time is shorter."},
 		field: plain(noQuorumLeases, func(s *Subnet) *lease.Seconds { return &s.WithoutQuorum.Lease }),
 	},
 }

@@ -223,7 +223,7 @@ var periodKeys = []Entry[Period]{
 	{
 		Key: Key{Name: "until", Text: "The date and time, including a time zone, until which clients can " +
 			"get addresses here. After that time, existing clients can keep their addresses until their " +
-			"bookings end. A client that restarts moves earlier, if it can get another address."},
+			"bookings end. A client that restarts gives up its address earlier, if it can get another address."},
 		field: plain(moments, func(p *Period) *Moment { return &p.Until }),
 	},
 }

@@ -109,8 +109,9 @@ var reservationKeys = []Entry[Reservation]{
 	},
 	{
 		Key: Key{Name: "hostname", Source: "RFC 2132 §3.14", Text: "The host name of the client. DHCPv4 " +
-			"clients get it in option 12 if they request that option. Give one name, or one for each entry " +
-			"of `hardware` and then of `client-id`, as in `[laptop, laptop-dock]`."},
+			"clients get it in option 12 if they request that option. Give one name, or a list such as `[laptop, " +
+			"laptop-dock]`. A list has one name for each entry of `hardware`, followed by one for each entry of " +
+			"`client-id`."},
 		field: hostnames(),
 	},
 	{
@@ -134,9 +135,10 @@ var reservationKeys = []Entry[Reservation]{
 		field: plain(userContexts, func(r *Reservation) *string { return &r.UserContext }),
 	},
 	{
-		Key: Key{Name: "keep", Default: "off", Since: feature.AddedHosts, Text: "Keep the reservation when a " +
-			"file without it is applied, unless the file names a revision that has the reservation. The cluster " +
-			"sets this key if a command or a program adds a reservation to the configuration."},
+		Key: Key{Name: "keep", Default: "off", Since: feature.AddedHosts, Text: "Keep this reservation even if " +
+			"you apply a file that lacks it. Such a file removes the reservation only if the file names a revision " +
+			"that contains the reservation. The cluster sets this key if a command or a program adds a reservation " +
+			"to the configuration."},
 		field: toggle(func(r *Reservation) *bool { return &r.Keep }),
 	},
 	inheriting(func(r *Reservation) *Settings { return &r.Settings }),

@@ -27,8 +27,8 @@ var settings = [...]Setting{
 	{
 		Key{Name: "lease.max", Source: "RFC 2131 §4.3.1",
 			Text: "The longest lease time that a client can get by requesting one. If no level sets this " +
-				"key, a client gets at most its own default lease time; below feature level 11, it can get 24h " +
-				"if that is longer."},
+				"key, a client gets at most its own default lease time. Below feature level 11, the limit is that " +
+				"default or 24h, whichever is longer."},
 		optional(leaseTimes, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.Lease.Max, &e.LeaseMax
 		}),
@@ -64,8 +64,8 @@ var settings = [...]Setting{
 			Text: "The time after which a client renews its lease (option 58): a percentage of the lease " +
 				"time, or a duration such as `15m`. For IPv6, a percentage refers to the preferred " +
 				"lifetime. If the duration does not end before `t2`, the percentage of an outer level " +
-				"applies, or else the default. 0% < `t1` < `t2` < 100% must hold. A `t1` that would come " +
-				"less than 10 s, and less than a third of `t2`, before `t2` is replaced by half of `t2`."},
+				"applies, or else the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would be too close to `t2`, " +
+				"it is replaced by half of `t2`. The minimum distance is 10 s, or a third of `t2` if that is less."},
 		timer(func(s *Settings, e *Effective) timerFields {
 			return timerFields{&s.T1, &s.T1After, &e.T1, &e.T1After, new(Permille)}
 		}),
@@ -154,8 +154,8 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "probe.icmp", Default: "off", Source: "RFC 2131 §2.2", Family: IPv4Only,
-			Text: "Probe with an ICMP echo request (RFC 792), which also works through routers. Writing `off` " +
-				"also ends the default ping."},
+			Text: "Probe with an ICMP echo request (RFC 792), which also works through routers. If you write `off` " +
+				"explicitly, the default ping is turned off too."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.Probe.ICMP, &e.Probe.ICMP }),
 	},
 	{
@@ -173,8 +173,9 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "next-server", Source: "RFC 2131 §2", Family: IPv4Only,
-			Text: "The server that has the boot file (field `siaddr`). `node` is the node that answers, which needs " +
-				"`boot.folder` in its node file. 0.0.0.0 cancels the value of an outer level."},
+			Text: "The server that has the boot file (field `siaddr`). The value `node` means the node that answers " +
+				"the client. That node needs `boot.folder` in its node file. 0.0.0.0 cancels the value of an outer " +
+				"level."},
 		nextServer(),
 	},
 	{
@@ -201,7 +202,7 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "option-overload", Default: "on", Source: "RFC 2132 §9.3", Family: IPv4Only,
-			Text: "Put options that do not otherwise fit into the fields `sname` and `file`. This is never " +
+			Text: "If options do not fit into the reply, put them into the fields `sname` and `file`. This is never " +
 				"done for PXE or HTTP boot firmware."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.OptionOverload, &e.Layout.OptionOverload
@@ -299,8 +300,8 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "unicast", Default: "ignore", Source: "RFC 9915 §16", Family: IPv6Only, Since: feature.IPv6,
-			Text: "Whether to answer clients that send to a node's own address, as older servers allowed: `answer` " +
-				"or `ignore`."},
+			Text: "Whether to answer clients that send to a node's own address: `answer` or `ignore`. Older servers " +
+				"allowed clients to send in this way."},
 		nonZero(oneOf(UnicastIgnore, UnicastAnswer), func(s *Settings, e *Effective) (*Unicast, *Unicast) {
 			return &s.Unicast, &e.Unicast
 		}),
@@ -348,7 +349,8 @@ var settings = [...]Setting{
 			Text: "Pass the lease of a machine's PXE, HTTP boot or iPXE firmware on to its operating " +
 				"system, if the operating system has no address of its own. In DHCPv6, also pass a reserved " +
 				"address or prefix on to a new IAID with the same DUID and network card. Turn this off if " +
-				"hosts share a hardware address, and keep their firmware's address without asking again."},
+				"hosts share a hardware address and also keep using their firmware's address without asking for it " +
+				"again."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.FirmwareHandover, &e.Identity.FirmwareHandover
 		}),
@@ -366,10 +368,10 @@ var settings = [...]Setting{
 	{
 		Key{Name: "identity.old-device-gone", Default: "off", Since: feature.OldDevices,
 			Levels: AtTop | InNetwork | InSubnet,
-			Text: "When a reserved address passes to another device, the former device is gone. The leader then " +
-				"deletes its lease, as soon as all members confirm. Use this where programs rebuild machines. " +
-				"If the former device still runs, both devices have the address. A lease from a pool is " +
-				"never deleted."},
+			Text: "Assume that the former device is gone whenever a reserved address passes to another device. The " +
+				"leader then releases the former device's lease, and deletes it as soon as every node has applied the " +
+				"release. Use this where programs rebuild machines. If the former device still runs, both devices have " +
+				"the address. A lease from a pool is never deleted."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.OldDeviceGone, &e.Identity.OldDeviceGone
 		}),
@@ -427,7 +429,7 @@ var settings = [...]Setting{
 		Key{Name: "options6", Source: "RFC 9915 §21", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options by name or code, written like `options`. See docs/options.md. In " +
 				"`vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, " +
-				"it replaces all sub-options of the enterprises that it lists."},
+				"a level or class that lists an enterprise replaces all sub-options of that enterprise."},
 		structured("mapping", func(s *Settings) bool { return len(s.Options6) > 0 || len(s.Guarded6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.under(s, e.wholeEnterprises) }),
 	},

@@ -133,9 +133,9 @@ var sourceKeys = []Entry[Source]{
 	},
 	{
 		Key: Key{Name: "url", Text: "The URL from which the leader reads the table, with the token from `dhcpctl " +
-			"source key set`. The answer must have the status 200, arrive within 60 s, and have at most 64 MiB, " +
-			"and at most a sixteenth of the node's memory. Redirects are not followed. Without this key, " +
-			"a job delivers the table with `dhcpctl import csv --source`."},
+			"source key set`. The answer must have the status 200 and arrive within 60 s. Its size is limited to 64 " +
+			"MiB, or to a sixteenth of the node's memory if that is less. Redirects are not followed. Without this " +
+			"key, a job delivers the table with `dhcpctl import csv --source`."},
 		field: plain(tableURLs, func(s *Source) *string { return &s.URL }),
 	},
 	{
@@ -145,22 +145,22 @@ var sourceKeys = []Entry[Source]{
 	},
 	{
 		Key: Key{Name: "every", Text: "The interval at which the leader reads `url`; the default is 1m. Without " +
-			"`url`, the interval of the job: each delivery is then noted in the log, and an alarm is raised if a " +
-			"table is 5 minutes late."},
+			"`url`, this key is the interval at which your job delivers the table. Each delivery is then noted in " +
+			"the log, and an alarm is raised if a table is 5 minutes late."},
 		field: plain(positive(spans, 1).within("at most 31d", "%s: %s",
 			func(d lease.Seconds) bool { return d <= 31*86400 }), func(s *Source) *lease.Seconds { return &s.Every }),
 	},
 	{
-		Key: Key{Name: "max-removals", Text: "The number of reservations that the tables of 10 minutes may " +
-			"remove, or move to another address or device. The loss of a host name, or of the column of a label, " +
-			"counts as a removal. If a table exceeds this number or has no rows, only its additions are " +
-			"applied until a person accepts the rest. For labels that affect booting, see " +
+		Key: Key{Name: "max-removals", Text: "The maximum number of reservations that the source may remove " +
+			"within 10 minutes. Moving a reservation to another address or device counts as a removal. So does the " +
+			"loss of a host name, or the loss of a label's column. If a table exceeds this number or has no rows, " +
+			"only its additions are applied until a person accepts the rest. For labels that affect booting, see " +
 			"docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10."},
 		field: pointer(wholeNumber[uint32](0, 1_000_000), func(s *Source) **uint32 { return &s.MaxRemovals }),
 	},
 	{
-		Key: Key{Name: "columns", Since: feature.NamedColumns, Text: "What columns of the table mean, such as " +
-			"`address=host_ip`. See docs/operations/inventory.md. Default: the headings decide."},
+		Key: Key{Name: "columns", Since: feature.NamedColumns, Text: "The meaning of the table's columns, such " +
+			"as `address=host_ip`. See docs/operations/inventory.md. Default: the headings decide."},
 		field: list(namedColumns, func(s *Source) *[]string { return &s.Columns }),
 	},
 	{

@@ -138,7 +138,8 @@ var subnetKeys = slices.Concat(
 		{
 			Key: Key{Name: "server-identifier", Source: "RFC 2132 §9.7", Family: IPv4Only, Since: feature.NAT,
 				Text: "The server identifier (option 54) if this subnet reaches the nodes through NAT or a load " +
-					"balancer. No node takes the address, so the network must forward its UDP port 67 to the nodes."},
+					"balancer. No node takes the address, so the network must forward packets for UDP port 67 of this " +
+					"address to the nodes."},
 			field: plain(servers, func(s *Subnet) *netip.Addr { return &s.ServerID }),
 		},
 		{
