@@ -46,8 +46,8 @@ var withoutQuorumKeys = []Entry[Subnet]{
 			Since: feature.WithoutQuorum,
 			Text: "Let a node without a quorum give reserved devices their addresses, even after a restart. The " +
 				"price: if you change or remove such a reservation, another device has to wait for the address. Every " +
-				"node must have applied the change or have been removed, and the time in `without-quorum.lease` must " +
-				"have passed."},
+				"node must have applied the change or have been removed, and `without-quorum.lease` and the grace " +
+				"period must have passed."},
 		field: toggle(func(s *Subnet) *bool { return &s.WithoutQuorum.Reservations }),
 	},
 	{
