@@ -16,23 +16,23 @@ import (
 // Every few seconds a node evaluates its alarms. At the large size that takes about 2 % of a core, which is
 // more than most jobs need. So a short job with a limit has three times as many rounds.
 //
-// The second table compares two small changes with a peer in the same run. Its processor times include
-// dhcpctl.
+// The second table compares small jobs with a peer in the same run. Its processor times include dhcpctl.
 //
 // "config apply" changes the DNS server of one subnet of the large site, with its preview. Kea has the same
 // subnets, reservations and leases, and reloads its file.
 //
 // "sync isc" adds one host to a file with 2,000 hosts in 80 subnets, and all hosts have asked for their
 // addresses. The node and dhcpctl of the last release import the same file. The wait includes the ping of
-// 200 ms that an import from dhcpd turns on.
+// 200 ms that an import from dhcpd turns on. For "sync kea", each host has two classes, as xCAT writes them.
+//
+// "block add", the search and the DNS queries run on half of the large site.
 //
 // The benchmark fails in these cases, each judged by the median of the rounds:
 //
 //   - a new client waits for more than 250 ms;
 //   - a job about one machine or zone needs more than twice the processor time at the large size. A job that
 //     applies a configuration, searches all names or judges all pools has no such limit;
-//   - the change of one subnet costs more than half of Kea's reload, or sync costs more than the import of
-//     the last release;
+//   - a job of the second table costs more than the limit in its row;
 //   - a refusal takes more than a second;
 //   - a job has a wrong result, or a node needs more than 600 MiB. The table then lacks that job and all
 //     later jobs.
