@@ -18,15 +18,15 @@
 # (RFC 2131 §4.3.1)
 #
 # A client that requests a lease time gets that time, limited by `min` and `max`. `min` <= `default` <= `max` must
-# hold at every level. If `default` or `min` is not set at a level or above, it adapts to the others: with
-# `{max: 30m}`, `default` is 30m, too.
+# hold at every level. If `default` or `min` is set neither at a level nor above it, that key adapts to the keys
+# that are set: with `{max: 30m}`, `default` is 30m, too.
 #
 # default: The lease time for clients that do not request one. Allowed: at least 1s. Default: 1h. (RFC 2131 §4.3.1)
 # min: The shortest lease time that a client can get by requesting one. Allowed: at least 1s. Default: 5m.
 #   (RFC 2131 §4.3.1)
 # max: The longest lease time that a client can get by requesting one. If no level sets this key, a client gets at
-#   most its own default lease time; below feature level 11, it can get 24h if that is longer. Allowed: at least 1s.
-#   (RFC 2131 §4.3.1)
+#   most its own default lease time. Below feature level 11, the limit is that default or 24h, whichever is longer.
+#   Allowed: at least 1s. (RFC 2131 §4.3.1)
 # preferred: IPv6 only. The preferred lifetime, as a percentage of the lease time. New connections use the address
 #   only during this time. Allowed: above 0%, at most 100%. Default: 62.5%. (RFC 9915 §21.6)
 # pressure.above: The pool usage at which `lease.pressure.max` starts to apply. Allowed: above 0%, at most 100%.
@@ -42,9 +42,9 @@ lease:
 
 # The time after which a client renews its lease (option 58): a percentage of the lease time, or a duration such as
 # `15m`. For IPv6, a percentage refers to the preferred lifetime. If the duration does not end before `t2`, the
-# percentage of an outer level applies, or else the default. 0% < `t1` < `t2` < 100% must hold. A `t1` that would
-# come less than 10 s, and less than a third of `t2`, before `t2` is replaced by half of `t2`. Default: 50%.
-# (RFC 2131 §4.4.5)
+# percentage of an outer level applies, or else the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would be too
+# close to `t2`, it is replaced by half of `t2`. The minimum distance is 10 s, or a third of `t2` if that is less.
+# Default: 50%. (RFC 2131 §4.4.5)
 t1: 50%
 
 # The time after which a client whose renewals got no answer asks all servers (option 59), written like `t1`. For
@@ -90,13 +90,13 @@ rapid-commit: off
 # `secs` never gets an offer. Allowed: at most 255s. Default: 0s. (RFC 2131 §2)
 min-secs: 0s
 
-# Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers another if a
-# device answers. `probe` replaces that ping: `{icmp: off}` checks nothing. With `icmp` or `arp` on, an address at
-# which another device answers is taken out of service, as after a DHCPDECLINE. See docs/operations/conflicts.md.
-# (RFC 2131 §2.2, §3.1)
+# Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers another address if
+# a device answers. Any key of `probe` replaces that default ping, so with `{icmp: off}` nothing is checked. With
+# `icmp` or `arp` on, an address at which another device answers is taken out of service, as after a DHCPDECLINE.
+# See docs/operations/conflicts.md. (RFC 2131 §2.2, §3.1)
 #
-# icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. Writing `off` also ends the
-#   default ping. Default: off. (RFC 2131 §2.2)
+# icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. If you write `off` explicitly,
+#   the default ping is turned off too. Default: off. (RFC 2131 §2.2)
 # arp: Probe with an ARP request (RFC 826), on links where the node has an interface. Default: off. (RFC 2131 §2.2)
 # timeout: How long to wait for an answer to a probe. With a timeout above 200ms, another node may answer the client
 #   as well. Allowed: between 10ms and 500ms. Default: 200ms.
@@ -152,16 +152,16 @@ bootp:
 #   address, and a machine with a new network card is a new client.
 # firmware-handover: Pass the lease of a machine's PXE, HTTP boot or iPXE firmware on to its operating system, if
 #   the operating system has no address of its own. In DHCPv6, also pass a reserved address or prefix on to a new
-#   IAID with the same DUID and network card. Turn this off if hosts share a hardware address, and keep their
-#   firmware's address without asking again. Levels: top, shared network, subnet. Default: on.
+#   IAID with the same DUID and network card. Turn this off if hosts share a hardware address and also keep using
+#   their firmware's address without asking for it again. Levels: top, shared network, subnet. Default: on.
 # card-handover: Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, even
 #   if it has another DUID, for example from an installer to the installed system. These leases are revocable. Leave
 #   this off if guests or containers send from their host's hardware address. Levels: top, shared network, subnet.
 #   Default: off.
-# old-device-gone: When a reserved address passes to another device, the former device is gone. The leader then
-#   deletes its lease, as soon as all members confirm. Use this where programs rebuild machines. If the former
-#   device still runs, both devices have the address. A lease from a pool is never deleted. Levels: top, shared
-#   network, subnet. Default: off.
+# old-device-gone: Assume that the former device is gone whenever a reserved address passes to another device. The
+#   leader then releases the former device's lease, and deletes it as soon as every node has applied the release.
+#   Use this where programs rebuild machines. If the former device still runs, both devices have the address. A
+#   lease from a pool is never deleted. Levels: top, shared network, subnet. Default: off.
 # one-lease-per-client: When a client is bound in a new subnet, release its addresses in other subnets. If the
 #   subnets are on two links, both links need this setting. The old addresses stay booked until their bookings end,
 #   except with `early-reuse`. Levels: top, shared network, subnet. Default: off.
@@ -176,8 +176,8 @@ identity: {match: strict, firmware-handover: on, card-handover: off, old-device-
 #   Servers that are listed by address are notified of changes. Levels: top. (RFC 5936)
 ddns: {domain: dhcp.example.org, transfer: [10.67.0.53]}
 
-# The server that has the boot file (field `siaddr`). `node` is the node that answers, which needs `boot.folder` in
-# its node file. 0.0.0.0 cancels the value of an outer level. (RFC 2131 §2)
+# The server that has the boot file (field `siaddr`). The value `node` means the node that answers the client. That
+# node needs `boot.folder` in its node file. 0.0.0.0 cancels the value of an outer level. (RFC 2131 §2)
 next-server: 10.67.0.9
 
 # The name of the server that has the boot file (field `sname`), at most 63 octets. (RFC 2131 §2)
@@ -196,8 +196,8 @@ boot-file-name: menu.ipxe
 # `boot-file-name` at this level or an inner level still applies.
 no-boot-file: off
 
-# Put options that do not otherwise fit into the fields `sname` and `file`. This is never done for PXE or HTTP boot
-# firmware. Default: on. (RFC 2132 §9.3)
+# If options do not fit into the reply, put them into the fields `sname` and `file`. This is never done for PXE or
+# HTTP boot firmware. Default: on. (RFC 2132 §9.3)
 option-overload: on
 
 # End the texts of options 12, 15, 66 and 67 with a NUL. Some clients need this, contrary to the RFC. Default: off.
@@ -236,14 +236,14 @@ max-reply-size: 1500
 # first match applies. If no value matches, the option is inherited from the outer levels.
 #
 # value: The value of the option. Either this key or `template` is required.
-# template: A value whose texts contain placeholders, also in sub-options. `{{node}}` is the address of the node
-#   that answers, followed by the port for boot files if it comes after `http://`. From feature level 6, it can also
-#   stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`. `{{address}}` and `{{hardware}}`
-#   are the client's addresses. `{{address}}` has no value while the client has another address than its reserved
-#   address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's reservation, and are
-#   percent-encoded after `://` in the same word. `{{{{` stands for two braces.
-#   If a placeholder has no value, or a value with a control character, the next entry of the list applies, and then
-#   the value of the outer level. So a template without `classes` need not be last.
+# template: A value with placeholders in its texts, including the texts of sub-options. `{{node}}` is the address of
+#   the node that answers. After `http://`, it also includes the port for boot files. From feature level 6,
+#   `{{node}}` can also stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`. `{{address}}`
+#   and `{{hardware}}` are the client's addresses. `{{address}}` has no value while the client has another address
+#   than its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's
+#   reservation, and are percent-encoded if `://` comes before them in the same word. `{{{{` stands for two braces.
+#   If a placeholder has no value, or if its value contains a control character, the next entry of the list applies.
+#   After the last entry, the value of the outer level applies. So a template without `classes` need not be last.
 # classes: Classes whose clients get the value. Write `not-` before a class to exclude its clients. If you omit this
 #   key from the last value in a list, that value applies to all other clients.
 options:
@@ -292,9 +292,9 @@ by-class:
 # not wait for the Raft log.
 #
 # factor: The length of a booking, as a multiple of the lease time. As the usage of a pool rises from 60% to 85%,
-#   the factor for that pool falls to 1. If you omit this key, the factor is at most 2: once more than a tenth of a
-#   pool is in use, a client is booked for no longer than it has stayed, but at least for its lease time. Allowed:
-#   between 1 and 10.
+#   the factor for that pool falls to 1. If you omit this key, the factor is at most 2, and a further limit applies
+#   in pools that are more than a tenth full. There, a booking is no longer than the time for which the client has
+#   had its address, but is at least the lease time. Allowed: between 1 and 10.
 # grace: The grace period: how long an address remains unavailable to other clients after its booking has ended.
 #   Give a duration, a percentage of the booking, or both. The grace period allows for clock errors. Allowed: from
 #   10s to 24h, and from 1% to 100%. Default: 120s + 1%.
@@ -306,8 +306,8 @@ booking:
   pause: 60s
 
 # With `local`, a node answers a renewal on its own if the booking still covers at least half of the lease time. For
-# an address of a pool, it must cover all but a minute, unless `booking.factor` is set. With `committed`, every
-# renewal waits for the Raft log. Default: local.
+# an address of a pool, the booking must cover the lease time minus one minute, unless `booking.factor` is set. With
+# `committed`, every renewal waits for the Raft log. Default: local.
 renewals: local
 
 # Send a DHCPNAK to a rebooting client (INIT-REBOOT) on a link for which no subnet is configured. Use this only in
@@ -392,20 +392,21 @@ event-receivers:
 # name: The name of the source in `dhcpctl source`, in alarms and in its reservations. Required. Allowed: letters,
 #   digits, hyphens, underscores and dots.
 # url: The URL from which the leader reads the table, with the token from `dhcpctl source key set`. The answer must
-#   have the status 200, arrive within 60 s, and have at most 64 MiB, and at most a sixteenth of the node's memory.
-#   Redirects are not followed. Without this key, a job delivers the table with `dhcpctl import csv --source`.
+#   have the status 200 and arrive within 60 s. Its size is limited to 64 MiB, or to a sixteenth of the node's
+#   memory if that is less. Redirects are not followed. Without this key, a job delivers the table with
+#   `dhcpctl import csv --source`.
 # subnets: The prefixes in which the source may reserve addresses. Other rows are refused, and the source's earlier
 #   reservations outside these prefixes become manual ones. Default: all.
-# every: The interval at which the leader reads `url`; the default is 1m. Without `url`, the interval of the job:
-#   each delivery is then noted in the log, and an alarm is raised if a table is 5 minutes late. Allowed: at most
-#   31d.
-# max-removals: The number of reservations that the tables of 10 minutes may remove, or move to another address or
-#   device. The loss of a host name, or of the column of a label, counts as a removal. If a table exceeds this
-#   number or has no rows, only its additions are applied until a person accepts the rest. For labels that affect
-#   booting, see docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10. Allowed:
-#   from 0 to 1000000.
-# columns: What columns of the table mean, such as `address=host_ip`. See docs/operations/inventory.md. Default: the
-#   headings decide.
+# every: The interval at which the leader reads `url`; the default is 1m. Without `url`, this key is the interval at
+#   which your job delivers the table. Each delivery is then noted in the log, and an alarm is raised if a table is
+#   5 minutes late. Allowed: at most 31d.
+# max-removals: The maximum number of reservations that the source may remove within 10 minutes. Moving a
+#   reservation to another address or device counts as a removal. So does the loss of a host name, or the loss of a
+#   label's column. If a table exceeds this number or has no rows, only its additions are applied until a person
+#   accepts the rest. For labels that affect booting, see docs/operations/inventory.md. Default: 10% of the source's
+#   reservations, and at least 10. Allowed: from 0 to 1000000.
+# columns: The meaning of the table's columns, such as `address=host_ip`. See docs/operations/inventory.md.
+#   Default: the headings decide.
 # start-paused: Pause the source when it is added or gets another `url`, so that you can check its table before
 #   `dhcpctl source resume` puts the table in force. Default: off.
 reservation-sources:
@@ -594,8 +595,8 @@ nak-denied: off
 # from: The date and time, including a time zone, from which clients can get addresses here. The answering node
 #   checks it against its own system clock.
 # until: The date and time, including a time zone, until which clients can get addresses here. After that time,
-#   existing clients can keep their addresses until their bookings end. A client that restarts moves earlier, if it
-#   can get another address.
+#   existing clients can keep their addresses until their bookings end. A client that restarts gives up its address
+#   earlier, if it can get another address.
 # reservations-global, reservations-in-subnet: See the top-level keys.
 shared-networks:
   - name: floor-3
@@ -649,13 +650,15 @@ subnets:
     # Default: spread.
     allocation: spread
 
-    # What a node serves while it has no quorum, besides the rest of each booking. See docs/operations/power-cut.md.
+    # What a node serves while it has no quorum, in addition to renewing leases within their bookings. See
+    # docs/operations/power-cut.md.
     #
     # reservations: Let a node without a quorum give reserved devices their addresses, even after a restart. The
-    #   price: if you change or remove such a reservation, its address goes to another device only after every node
-    #   has applied the change or has been removed, and `lease` has passed. Default: off.
-    # lease: The lease time that such a node grants, unless the device's usual lease time is shorter. Allowed:
-    #   between 5m and 1d. Default: 10m.
+    #   price: if you change or remove such a reservation, another device has to wait for the address. Every node
+    #   must have applied the change or have been removed, and `without-quorum.lease` and the grace period must have
+    #   passed. Default: off.
+    # lease: The lease time that a node without a quorum grants to a reserved device, unless the device's usual
+    #   lease time is shorter. Allowed: between 5m and 1d. Default: 10m.
     without-quorum: {reservations: off, lease: 10m}
 
     # Address ranges for clients. A pool that has only a range can be written as just that range.
@@ -716,8 +719,8 @@ subnets:
     # prefix: IPv6 only. The IPv6 prefix to delegate to a router. The prefix must lie in one of the link's pools
     #   that have `length`. (RFC 9915 §6.3)
     # hostname: The host name of the client. DHCPv4 clients get it in option 12 if they request that option. Give
-    #   one name, or one for each entry of `hardware` and then of `client-id`, as in `[laptop, laptop-dock]`.
-    #   (RFC 2132 §3.14)
+    #   one name, or a list such as `[laptop, laptop-dock]`. A list has one name for each entry of `hardware`,
+    #   followed by one for each entry of `client-id`. (RFC 2132 §3.14)
     # rarp: Also answer RARP requests for the device's Ethernet address. Nodes with an interface on the link send
     #   the answers, and need CAP_NET_RAW. This key requires `hardware` and `address`. RARP has no leases: the
     #   device keeps the address until you remove the reservation and switch the device off. Default: off. (RFC 903)
@@ -726,9 +729,9 @@ subnets:
     #   Turning this on affects only later grants: a booking that was granted before stays firm. Default: off.
     # user-context: The JSON object that a program has stored with the host through Kea's API. It does not affect
     #   clients. Allowed: a JSON object in quotes.
-    # keep: Keep the reservation when a file without it is applied, unless the file names a revision that has the
-    #   reservation. The cluster sets this key if a command or a program adds a reservation to the configuration.
-    #   Default: off.
+    # keep: Keep this reservation even if you apply a file that lacks it. Such a file removes the reservation only
+    #   if the file names a revision that contains the reservation. The cluster sets this key if a command or a
+    #   program adds a reservation to the configuration. Default: off.
     reservations:
       - hardware: 02:67:00:00:00:01
         address: 10.67.0.100
@@ -762,7 +765,8 @@ subnets:
     pools: [10.68.0.10-10.68.3.250]
 
     # The server identifier (option 54) if this subnet reaches the nodes through NAT or a load balancer. No node
-    # takes the address, so the network must forward its UDP port 67 to the nodes. (RFC 2132 §9.7)
+    # takes the address, so the network must forward packets for UDP port 67 of this address to the nodes.
+    # (RFC 2132 §9.7)
     server-identifier: 192.0.2.67
 
 # Global reservations, for clients on any link. They have the same keys as reservations in subnets. The address is
@@ -801,11 +805,11 @@ reservations-in-subnet: on
 # preference: IPv6 only. How strongly clients prefer this cluster to other servers. With 255, clients do not wait
 #   for other servers. Use 0 if a second server should be preferred, for example during a migration. Allowed: from 0
 #   to 255. Default: 255. (RFC 9915 §18.3.9)
-# unicast: IPv6 only. Whether to answer clients that send to a node's own address, as older servers allowed:
-#   `answer` or `ignore`. Default: ignore. (RFC 9915 §16)
+# unicast: IPv6 only. Whether to answer clients that send to a node's own address: `answer` or `ignore`. Older
+#   servers allowed clients to send in this way. Default: ignore. (RFC 9915 §16)
 # options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. In
-#   `vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, it replaces
-#   all sub-options of the enterprises that it lists. (RFC 9915 §21)
+#   `vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, a level or
+#   class that lists an enterprise replaces all sub-options of that enterprise. (RFC 9915 §21)
 # always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
 #   `preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. With
 #   `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else the `hostname` of
