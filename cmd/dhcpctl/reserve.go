@@ -72,7 +72,7 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 		},
 	}
 	c.Flags().StringVar(&hostname, "hostname", "",
-		"host name for the client (default: the name that it has sent, if that is a valid host name; empty: none)")
+		"host name for the client (default: the host name in the lease; empty: none)")
 	cli.AllowEmpty(c.Flags(), "hostname")
 	c.Flags().StringVar(&by, "by", byHardware, "identify the client by hardware, client-id or both")
 	c.Flags().BoolVar(&place, "place", false,
@@ -115,8 +115,9 @@ func reservationOf(l *adminv1.Lease) (*adminv1.Reservation, error) {
 		return nil, errors.New("lease " + a + ": its subnet is no longer configured: add the subnet first")
 	}
 	r := &adminv1.Reservation{Subnet: l.GetSubnet(), Address: a, Hostname: l.GetHostname()}
-	if l.GetReservationName() == "" && output.DeviceName(l) != l.GetHostname() {
-		r.Hostname = "" // The lease has only a substitute for the name that the device has sent.
+	isSubstitute := l.GetReservationName() == "" && output.DeviceName(l) != l.GetHostname()
+	if isSubstitute && strings.Trim(l.GetHostname(), "x-") == "" {
+		r.Hostname = "" // No letter is left of the name that the device has sent in another script.
 	}
 	if strings.Contains(a, "/") { // A delegated prefix.
 		r.Address, r.Prefix = "", a

@@ -39,3 +39,18 @@ func TestReserve_WhatTheClientIsKnownBy(t *testing.T) {
 		}
 	}
 }
+
+func TestReserve_HostName(t *testing.T) {
+	for _, tt := range []struct{ sent, stored, want string }{
+		{"printer", "printer", "printer"},
+		{"LAB_PC_01", "LAB-PC-01", "LAB-PC-01"},
+		{"打印机", "xxx", ""},
+		{"xxx", "xxx", "xxx"},
+	} {
+		l := &adminv1.Lease{Address: "10.67.0.9", Subnet: "10.67.0.0/24", DeviceName: tt.sent, Hostname: tt.stored}
+		r, err := reservationOf(l)
+		if err != nil || r.GetHostname() != tt.want {
+			t.Errorf("%s: got %q, %v, want %q", tt.sent, r.GetHostname(), err, tt.want)
+		}
+	}
+}
