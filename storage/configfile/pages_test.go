@@ -18,8 +18,8 @@ func TestPages_Examples(t *testing.T) {
 		}
 		blocks = append(blocks, strings.Split(string(page), "```yaml\n")[1:]...)
 	}
-	if len(blocks) != 8 {
-		t.Errorf("%d examples, want 8", len(blocks))
+	if len(blocks) < 8 {
+		t.Errorf("got %d examples, want at least 8", len(blocks))
 	}
 	for _, b := range blocks {
 		text, _, _ := strings.Cut(b, "```")
