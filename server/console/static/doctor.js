@@ -48,7 +48,7 @@ export function doctor(place, _, __, left) {
         "On the machine of a node, dhcpctl doctor also checks the firewall, and which other programs " +
           "use port 67.");
     },
-    { every: 10_000, patience: 15_000 });
+    { every: 30_000, patience: 15_000 });
 }
 
 /** @type {(request: object, signal: AbortSignal) => Promise<Finding[]>} */

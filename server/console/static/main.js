@@ -25,7 +25,7 @@ import { showDoubts, showNotice } from "./notice.js";
 import { overview } from "./overview.js";
 import { keep, renewAll } from "./refresh.js";
 import { reservations } from "./reservations.js";
-import { clearResults, perform, reportError } from "./results.js";
+import { clearResults, clearSecrets, perform, reportError } from "./results.js";
 import { subnets } from "./subnets.js";
 import { keepTopBar } from "./topbar.js";
 
@@ -125,6 +125,7 @@ const hasUnsaved = () => hasInput() || hasDraft();
 function showLogin() {
   session.abort();
   suspendDialogs();
+  clearSecrets();
   header.hidden = true;
   showNotice();
   document.title = "Log in · Port67";

@@ -244,7 +244,7 @@ function nodePage(place, id, left) {
     } else if (!examining) {
       examining = new AbortController();
       view(local, AbortSignal.any([left, examining.signal]), (signal) => examine(n.id, signal), machine, {
-        every: 10_000,
+        every: 30_000,
       });
     }
     if (!n) {

@@ -18,6 +18,7 @@ import { Unanswered } from "./api.js";
 
 const restFactor = 10; // A part spends at most about a tenth of the time in requests.
 const restMax = 30_000; // ms
+const restHidden = 300_000; // ms in a hidden tab, which loads all parts when it is shown
 const remembered = 3; // durations of requests. The shortest counts, so that an outage slows nothing down.
 
 /** @type {Set<{look: () => Promise<void>, doubt: (error: Error) => void, doubted?: Doubt}>} */
@@ -105,7 +106,8 @@ export function keep(place, left, load, draw,
     }
     if (signal.aborted) return; // draw or failed has left the page, or has asked for new data.
     stop();
-    timer = setTimeout(look, part.doubted ? every : pause());
+    const wait = part.doubted ? every : pause();
+    timer = setTimeout(look, globalThis.document?.hidden ? restHidden : wait);
   }
 
   function renew() {

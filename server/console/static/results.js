@@ -18,6 +18,11 @@ export function clearResults() {
   for (const line of area().querySelectorAll(":scope > :not(.pending)")) line.remove();
 }
 
+/** clearSecrets removes the results that show a secret. */
+export function clearSecrets() {
+  for (const line of area().querySelectorAll(":scope > :has(pre.command)")) line.remove();
+}
+
 /**
  * report shows a result, and returns its element.
  * @param {Result | string} result

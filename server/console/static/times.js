@@ -38,11 +38,15 @@ const sentences = new Set([
   "why",
 ]);
 
+/** The fields that hold the text of users, which must stay as it was typed. */
+const typed = new Set(["block", "blocks", "diff", "labels", "mute", "mutes", "records"]);
+
 /** @type {(value: any, name?: string) => any} */
 function rewritten(value, name = "") {
+  if (typed.has(name)) return value;
   if (typeof value === "string") return sentences.has(name) ? localised(value) : value;
   if (Array.isArray(value)) return value.map((item) => rewritten(item, name));
-  if (!value || typeof value !== "object" || name === "labels") return value;
+  if (!value || typeof value !== "object") return value;
   return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, rewritten(field, key)]));
 }
 

@@ -93,6 +93,20 @@ test("an answer that a newer request has overtaken is not drawn", async () => {
   assert.deepEqual(part.drawn, [2]);
 });
 
+test("a hidden tab rests, and loads when it is shown", async () => {
+  const tab = { hidden: true };
+  Object.assign(globalThis, { document: tab });
+  const part = kept(() => ({ n: 1 }));
+  await pass(30_000);
+  assert.equal(part.requests, 1);
+  tab.hidden = false;
+  part.answer = () => after(500, { n: 2 });
+  renewAll();
+  assert.equal(part.grey, true);
+  await pass(1000);
+  assert.deepEqual([part.drawn, part.grey], [[1, 2], false]);
+});
+
 test("unchanged data is drawn once", async () => {
   const part = kept(() => ({ n: 1 }));
   await pass(3500);

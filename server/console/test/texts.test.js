@@ -48,7 +48,7 @@ test("a broken escape in the URL stands for itself", () => {
 test("times in the node's sentences are local, and times in the user's data stay", async () => {
   env.TZ = "Asia/Tokyo";
   const utc = "until 2027-01-05 21:00:07 UTC";
-  const data = { note: utc, source: utc, labels: { text: utc } };
+  const data = { note: utc, source: utc, labels: { text: utc }, mutes: [{ reason: utc }] };
   fakeNode(() => ({ advice: [utc], ...data }));
   assert.deepEqual(await get("/v1/devices"), { advice: ["until 2027-01-06 06:00:07"], ...data });
 });
