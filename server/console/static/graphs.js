@@ -115,6 +115,7 @@ function panel(g, point) {
       "aria-label": `${g.title}: time`,
       "aria-valuemin": 0,
       "aria-valuemax": 100,
+      "aria-valuenow": 100,
     },
     drawing,
     scale);
