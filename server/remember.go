@@ -53,15 +53,18 @@ func given4(m *dhcp4.Message, told lease.Seconds) lastseen.Lease {
 	return lastseen.Lease{Addr: m.YIAddr, Time: told}
 }
 
-// given6 returns the first addresses and prefixes that a reply offers or grants.
+// given6 returns the first addresses and prefixes that a reply offers or grants. It omits those that the
+// client is about to leave, which have no preferred lifetime, if their IA has a replacement.
 func given6(m *dhcp6.Message) (given [2]lastseen.Lease) {
 	n := 0
 	for i := range m.IAs {
+		replaced := slices.ContainsFunc(m.IAs[i].Leases, func(l dhcp6.Lease) bool { return l.Preferred > 0 })
 		for _, l := range m.IAs[i].Leases {
-			if l.Valid == 0 || n == len(given) {
+			if l.Valid == 0 || l.Preferred == 0 && replaced || n == len(given) {
 				continue
 			}
-			if given[n] = (lastseen.Lease{Addr: l.Addr, Bits: l.Bits}); m.Type != dhcp6.Advertise {
+			given[n] = lastseen.Lease{Addr: l.Addr, Bits: l.Bits}
+			if m.Type != dhcp6.Advertise {
 				given[n].Time = lease.Seconds(l.Valid)
 			}
 			n++

@@ -122,7 +122,7 @@ func (s *Stage) addressCause(o *Observation) Cause {
 		c.Remedy = "If the client must not be served, restrict the pools to classes, or list its class under deny."
 	case s.futureCause(&c, o, sub):
 	case o.After.Kind == Silence && !ended.LacksAddress() && ended != outcome.DeniedOffLink, !a.IsValid():
-		c.Keyword, c.Why, c.Remedy = ended.String(), ended.Meaning(), ended.Remedy()
+		c.Keyword, c.Why, c.Remedy = ended.String(), ended.Meaning(), ended.Advice()
 	case !known && o.hadPrefix():
 		c.Keyword = CauseOutsidePools
 		c.Why = "The prefix is in no pool, and is not reserved."
@@ -175,7 +175,7 @@ func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledS
 			strings.Join(guard, ", "))
 		c.Remedy = "Correct the test of the class, or the classes of the pool."
 	case !o.After.HasAddress():
-		c.Keyword, c.Why, c.Remedy = o.After.Outcome.String(), o.After.Outcome.Meaning(), o.After.Outcome.Remedy()
+		c.Keyword, c.Why, c.Remedy = o.After.Outcome.String(), o.After.Outcome.Meaning(), o.After.Outcome.Advice()
 	case s.heldByOther(o, a):
 		c.Keyword, c.Why = CauseHeld, "The address is leased under another client identifier."
 		c.Remedy = "If one device uses several identifiers, set identity.match for its subnet."

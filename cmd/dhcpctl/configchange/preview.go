@@ -51,10 +51,10 @@ func incomplete(r *adminv1.Rehearsal) bool {
 	})
 }
 
-// describeUnentitled counts the clients that cannot keep their addresses, once for each address.
+// describeUnentitled counts the addresses that their clients cannot keep. One client can have several.
 func describeUnentitled(d *adminv1.DiffConfigResponse) string {
 	return rehearsal.Counted(int(d.GetStrandedCount()), "client would lose its address",
-		"clients would lose their addresses")
+		"addresses would be taken from their clients")
 }
 
 // strandedForPeople prints the leases whose clients cannot keep their addresses.

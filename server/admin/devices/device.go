@@ -305,6 +305,7 @@ type deviceIndex struct {
 	of         map[deviceIdentifier]*device
 	at         map[reservationID]*device // the holders of places and classes
 	signatures lease.Signatures          // of all identifiers
+	cards      int                       // the number of hardware addresses among the identifiers
 	more       bool
 }
 
@@ -327,6 +328,9 @@ func (g *deviceIndex) add(traits []deviceIdentifier) {
 			g.of[m] = d
 			g.signatures.Add(m.signature())
 			d.identifiers = append(d.identifiers, m)
+			if m.kind == byHardware {
+				g.cards++
+			}
 		}
 	}
 }
@@ -379,13 +383,10 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 	if len(g.all) == 0 {
 		return
 	}
-	holder := map[netip.Addr]*device{}
-	for l := range s.Sift(ctx, &g.signatures, netip.Prefix{}, netip.Addr{}) {
-		if d := g.find(leaseIdentifiers(&l)); d != nil && !d.hasCloneAt(&l, now.Compiled) {
-			g.add(leaseIdentifiers(&l))
-			d.has = append(d.has, l)
-			holder[l.Addr] = d
-		}
+	cards := g.cards
+	holder := s.gatherLeases(ctx, g, now.Compiled)
+	if g.cards > cards { // A DHCPv6 lease has named a card, whose IPv4 leases come earlier in the table.
+		holder = s.gatherLeases(ctx, g, now.Compiled)
 	}
 	for _, d := range g.all {
 		slices.SortStableFunc(d.has, func(a, b lease.Lease) int {
@@ -411,6 +412,23 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 			}
 		}
 	}
+}
+
+// gatherLeases replaces the leases of the devices, and returns the device of each address.
+func (s *Service) gatherLeases(ctx context.Context, g *deviceIndex, conf *config.Compiled,
+) map[netip.Addr]*device {
+	for _, d := range g.all {
+		d.has = nil
+	}
+	holder := map[netip.Addr]*device{}
+	for l := range s.Sift(ctx, &g.signatures, netip.Prefix{}, netip.Addr{}) {
+		if d := g.find(leaseIdentifiers(&l)); d != nil && !d.hasCloneAt(&l, conf) {
+			g.add(leaseIdentifiers(&l))
+			d.has = append(d.has, l)
+			holder[l.Addr] = d
+		}
+	}
+	return holder
 }
 
 // leaseRank returns the sort rank of a lease: bound leases come first.

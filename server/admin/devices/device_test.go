@@ -92,6 +92,23 @@ func TestFindDevices_Records(t *testing.T) {
 	}
 }
 
+// The DHCPv6 lease names the card, whose IPv4 lease comes earlier in the table.
+func TestFindDevices_ByTheReservationOfItsDUID(t *testing.T) {
+	conn := admintest.Connect(t, admintest.Sample6(t))
+	_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(admintest.Deadline(t),
+		&adminv1.CreateReservationRequest{Reservation: &adminv1.Reservation{
+			Address: "2001:db8:67::205", ClientId: []string{"duid:00030001026700000005"}, Name: "desk",
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := adminv1.NewDeviceServiceClient(conn).FindDevices(admintest.Deadline(t),
+		&adminv1.FindDevicesRequest{Search: "desk"})
+	if got := resp.GetDevices(); err != nil || len(got) != 1 || len(got[0].GetLeases()) != 2 {
+		t.Errorf("got %v, %v, want one device with its leases of both IP versions", got, err)
+	}
+}
+
 // For a device whose lease was deleted, the last event comes from the journal.
 func TestFindDevices_Deleted(t *testing.T) {
 	c := admintest.Sample(t)

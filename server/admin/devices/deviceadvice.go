@@ -65,6 +65,9 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 			continue
 		}
 		text := adviseOn(m, would[m.IsIPv6()], conf, bound[m.IsIPv6()])
+		if m.Outcome == outcome.Filtered && d.out.GetBlock() != nil {
+			text = "The device is blocked. If it should be served, unblock it."
+		}
 		sameVersion := func(l lease.Lease) bool { return l.Bits == 0 && l.Addr.Is6() == m.IsIPv6() }
 		if m.Outcome == outcome.UnknownLink && waiting.HasLostSubnet(conf, d.has, sameVersion) {
 			text = "The subnet of its lease has been removed: " + alarms.LostSubnetRemedy +
@@ -199,11 +202,6 @@ func classAdvice(o outcome.Outcome, x *adminv1.ExplainResponse, conf *config.Com
 	switch o {
 	case outcome.Filtered:
 		names = ignoringClasses(x, conf.Config)
-		for _, b := range blocksIn(conf.Config) {
-			if len(names) == 1 && b.class == names[0] {
-				return "The device is blocked. If it should be served, unblock it."
-			}
-		}
 		if len(names) > 0 {
 			return "The device is in the class " + strings.Join(names, ", ") + ", whose clients are not answered. " +
 				"If the device should be served, change the test of the class, or remove the class from deny and " +

@@ -46,11 +46,10 @@ func (s *Service) Found(ctx context.Context, words string) (out Shortcut) {
 		}
 	}
 	s.gather(ctx, &quick, &now)
-	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
-		if d := slow.find(leaseIdentifiers(&l)); d != nil {
-			slow.add(leaseIdentifiers(&l))
-			d.has = append(d.has, l)
-		}
+	cards := slow.cards
+	s.walkInto(ctx, &slow)
+	if slow.cards > cards {
+		s.walkInto(ctx, &slow)
 	}
 	for _, d := range quick.all {
 		out.Got += fmt.Sprintln(len(d.has), d.identifiers)
@@ -59,4 +58,17 @@ func (s *Service) Found(ctx context.Context, words string) (out Shortcut) {
 		out.Want += fmt.Sprintln(len(d.has), d.identifiers)
 	}
 	return out
+}
+
+// walkInto is like gatherLeases, but reads all leases.
+func (s *Service) walkInto(ctx context.Context, g *deviceIndex) {
+	for _, d := range g.all {
+		d.has = nil
+	}
+	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
+		if d := g.find(leaseIdentifiers(&l)); d != nil {
+			g.add(leaseIdentifiers(&l))
+			d.has = append(d.has, l)
+		}
+	}
 }

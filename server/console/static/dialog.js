@@ -129,7 +129,7 @@ class Dialog {
     if (!stack.length) refocus(this.opener);
     this.send?.cancel();
     if (this.send?.waiting) this.sign = report({ words: alreadySent, kind: "pending" });
-    this.resolve(done);
+    else this.resolve(done); // Otherwise submit resolves, because the change may still succeed.
   }
 
   /** @param {unknown[]} content */
@@ -164,6 +164,7 @@ class Dialog {
     this.yes.ariaBusy = null;
     this.sign?.remove();
     const open = stack.includes(this);
+    if (!open) this.resolve(!error && typeof value !== "function" && !(value instanceof Element));
     if (error && !open) reportError(error);
     else if (cancelled) this.answer.prepend(el("p", {}, error?.message));
     else if (error) this.complain(error);

@@ -6,7 +6,7 @@ import { ask } from "./dialog.js";
 import { count, el, field, fill, many, person } from "./dom.js";
 import { pageOf } from "./links.js";
 import { manual } from "./manual.js";
-import { rebased } from "./rebase.js";
+import { compared, rebased } from "./rebase.js";
 import { rehearsal } from "./rehearsal.js";
 import { table } from "./table.js";
 
@@ -72,6 +72,8 @@ export function preview(change, comment = "", refreshed = false) {
       return await change.apply({ comment: values.comment, source: request.source, ...guards }, send);
     } catch (e) {
       if (!isOvertaken(e) || send.signal.aborted) throw e;
+      if (diff.changes.length && !(await compared(request)).changes.length)
+        return "The configuration already contains this change."; // For example, the first answer was lost.
       const fresh = await (change.redraft?.() ?? rebased(request, diff.revision));
       const current = change.current == null ? undefined : await currentText();
       send.signal.throwIfAborted();
@@ -164,7 +166,9 @@ function judge(verdict, diff, played) {
   const harm = [
     refused > lost
       ? `${many(refused, "client")} would get no address`
-      : lost && `${many(lost, "client")} would lose ${lost === 1 ? "its" : "their"} address`,
+      : lost > 1
+        ? `${count(lost)} addresses would be taken from their clients`
+        : lost && "1 client would lose its address",
     ...(diff.conflicts ?? []),
     diff.overwritten.some((o) => o.outside_file) && "reservations outside the file would lose their effect",
     byOthers(diff).length && `${many(byOthers(diff).length, "change")} by other users would be undone`,
@@ -234,7 +238,7 @@ const stranded = ({ stranded: list, stranded_count: total }) =>
         reason,
       ]),
       "",
-      { size: 10, summary: () => list.length < Number(total) && `only the first of ${count(total)} clients` },
+      { size: 10, summary: () => list.length < Number(total) && `only the first of ${count(total)} addresses` },
     ),
   ];
 

@@ -70,7 +70,9 @@ function revoke(t) {
  * @param {Message[]} accounts
  */
 export function addToken(accounts) {
-  const choices = accounts.map((a) => el("option", { value: a.name }, `${a.name}: ${word(a.role, "ROLE_")}`));
+  const choices = accounts
+    .filter((a) => !a.disabled)
+    .map((a) => el("option", { value: a.name }, `${a.name}: ${word(a.role, "ROLE_")}`));
   const fields = el("div.list", {},
     el("label", {}, "Account, whose rights the token gets",
       el("select", { name: "account", required: true }, el("option", { value: "" }, "choose one"), choices)),

@@ -60,7 +60,8 @@ export function keepTopBar(left, { expired, rightsChanged }) {
       return true;
     }
     margin.className = "bad";
-    write(margin, "this node is not responding");
+    const noQuorum = error instanceof Refused && error.details.some((d) => d.reason === "NO_QUORUM");
+    write(margin, noQuorum ? "no quorum" : "this node is not responding");
     showNotice();
     if (condition === "silent") return true;
     condition = "silent";
