@@ -145,7 +145,9 @@ func statementsIn(list []*statement, wanted func(*statement) bool) (found []*sta
 }
 
 // isTime reports whether k sets a lease time that has an effect.
-func (t *translator) isTime(k *statement) bool { return new(times).field(k) != nil && !t.ignoresTime(k) }
+func (t *translator) isTime(k *statement) bool {
+	return new(times).field(k) != nil && !t.ignoresTime(k)
+}
 
 // setsOption reports whether k gives an option a value.
 func setsOption(k *statement) bool { return k.key() == "option" && !defines(k) }
