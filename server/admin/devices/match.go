@@ -46,7 +46,8 @@ func (s *Service) match(ctx context.Context, now *configs.State, w *deviceQuery)
 		heard = s.findMessages(ctx, w)
 	}
 	named := w.senders(heard.exact)
-	found, promised := s.exactLeases(ctx, w, named), s.findReservations(now, w)
+	found := s.exactLeases(ctx, w, named)
+	promised := s.findReservations(now, w, w.both || len(found) == 0)
 	// An address belongs to the device that has it, and not to the clients that request it.
 	if w.unit.Addr.IsValid() && len(found)+len(promised.exact) == 0 {
 		heard = s.findMessages(ctx, w)
@@ -224,8 +225,9 @@ func mostRecent(all []lease.Lease, n int) []lease.Lease {
 	return all[:min(len(all), n)]
 }
 
-// findReservations searches all reservations.
-func (s *Service) findReservations(now *configs.State, w *deviceQuery) (found matchSet[scopedReservation]) {
+// findReservations searches all reservations. It looks for partial matches only if partly is true.
+func (s *Service) findReservations(now *configs.State, w *deviceQuery, partly bool,
+) (found matchSet[scopedReservation]) {
 	search := reservations.NewSearch(w.part)
 	for p := range s.allReservations(now) {
 		r := p.reservation
@@ -233,9 +235,9 @@ func (s *Service) findReservations(now *configs.State, w *deviceQuery) (found ma
 			p.record != nil && w.part.Is(p.record.Name) || w.part.Is(reservations.AppendPlaces(nil, r)...)
 		found.take(w, p, is, func() bool {
 			if p.record != nil {
-				return search.InRecord(p.record)
+				return partly && search.InRecord(p.record)
 			}
-			return search.InFile(r)
+			return partly && search.InFile(r)
 		})
 	}
 	for _, list := range [][]scopedReservation{found.exact, found.partial} {
