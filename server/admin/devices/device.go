@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"iter"
 	"net/netip"
 	"slices"
 
@@ -14,11 +13,9 @@ import (
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
 	"port67/server/admin/leases"
-	"port67/server/admin/places"
 	"port67/server/admin/reservations"
 	"port67/storage"
 	"port67/storage/config"
-	"port67/storage/config/crosscheck"
 	"port67/storage/history"
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -129,87 +126,6 @@ func (s *Service) findDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	return resp, &g, ctx.Err()
 }
 
-// scopedReservation is a reservation with its scope.
-type scopedReservation struct {
-	scope       configs.Scope
-	reservation *config.Reservation
-	record      *reservation.Record // nil if the reservation is in the configuration file
-	holder      *lease.Lease        // of the device at the reserved place or in the class; nil if unknown
-}
-
-// reservationID identifies a record, or a reservation in the configuration file.
-type reservationID struct {
-	record uint64
-	inFile *config.Reservation
-}
-
-func (p scopedReservation) id() reservationID {
-	if p.record != nil {
-		return reservationID{record: p.record.Number}
-	}
-	return reservationID{inFile: p.reservation}
-}
-
-// addHolders sets the holders of the first reservations in list.
-func (s *Service) addHolders(ctx context.Context, conf *config.Compiled, list []scopedReservation) {
-	for i, p := range list[:min(len(list), devicesMax)] {
-		if l, ok := places.Holder(ctx, s.Backend, conf, p.reservation, p.scope.Prefix); ok {
-			list[i].holder = l
-		}
-	}
-}
-
-// name returns the name that the reservation gives to its device, or "".
-func (p scopedReservation) name() string {
-	if p.record != nil {
-		return cmp.Or(p.record.Name, p.record.Hostname)
-	}
-	return p.reservation.Hostname
-}
-
-// places returns the values of the relay agent that the reservation names.
-func (p scopedReservation) places() []string {
-	if p.record != nil { // allReservations may have overwritten p.reservation.
-		return reservations.AppendPlaces(nil, config.FromRecord(p.record))
-	}
-	return reservations.AppendPlaces(nil, p.reservation)
-}
-
-// apiReservation converts p for the API.
-func (s *Service) apiReservation(c *config.Config, p scopedReservation) *adminv1.Reservation {
-	if p.record != nil {
-		return reservations.Recorded(s.Backend, p.record)
-	}
-	return reservations.Describe(c, p.scope, p.reservation)
-}
-
-// allReservations returns all reservations, both from the configuration file and from records. It loads each
-// record into the same config.Reservation, because that type is large.
-func (s *Service) allReservations(now *configs.State) iter.Seq[scopedReservation] {
-	return func(yield func(scopedReservation) bool) {
-		if now.Config == nil {
-			return
-		}
-		for _, l := range (configs.Scope{}).Lists(now.Config) {
-			for i := range *l.List {
-				if !yield(scopedReservation{scope: l.Scope, reservation: &(*l.List)[i]}) {
-					return
-				}
-			}
-		}
-		var book *reservation.Book
-		s.Cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
-		own := new(config.Reservation)
-		for r := range book.From(reservation.Cursor{}) {
-			r.Subnet = crosscheck.Subnet(now.Compiled, &r)
-			own.Load(&r)
-			if !yield(scopedReservation{scope: configs.Scope{Prefix: r.Subnet}, reservation: own, record: &r}) {
-				return
-			}
-		}
-	}
-}
-
 // deviceIdentifier is an identifier of a device that is the same on every link.
 type deviceIdentifier struct {
 	kind  identifierKind
@@ -307,6 +223,8 @@ type deviceIndex struct {
 	signatures lease.Signatures          // of all identifiers
 	cards      int                       // the number of hardware addresses among the identifiers
 	more       bool
+
+	matchedRecords []reservation.Record // the records that the search text has matched
 }
 
 // add adds the identifiers to the device that already has one of them, or to a new device.
@@ -345,6 +263,9 @@ func (g *deviceIndex) addMatches(found matches) {
 		}
 	}
 	for _, r := range found.reservations {
+		if r.record != nil {
+			g.matchedRecords = append(g.matchedRecords, *r.record)
+		}
 		if r.holder == nil {
 			g.add(reservationIdentifiers(r.reservation))
 			continue
@@ -398,7 +319,7 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 			d.out.Leases = append(d.out.Leases, l)
 		}
 	}
-	for p := range s.allReservations(now) {
+	for p := range s.reservationsWith(now, g.records) {
 		d := cmp.Or(g.at[p.id()], g.find(reservationIdentifiers(p.reservation)))
 		if d != nil {
 			d.out.Name = cmp.Or(d.out.GetName(), p.name())

@@ -92,6 +92,34 @@ func TestFindDevices_Records(t *testing.T) {
 	}
 }
 
+// A device comes with each record that names it, or reserves what it has, whichever text has found the device.
+func TestFindDevices_ListsItsRecords(t *testing.T) {
+	const other = "02:67:00:00:02:01"
+	for _, tt := range []struct {
+		search string
+		record *adminv1.Reservation
+	}{
+		{"laptop", &adminv1.Reservation{Address: "10.67.0.201", Hardware: []string{"02:67:00:00:00:05"}}},
+		{"laptop", &adminv1.Reservation{Address: "2001:db8:67::205", ClientId: []string{"duid:00030001026700000005"}}},
+		{"laptop", &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{other}}},
+		{"2001:db8:67::8", &adminv1.Reservation{Subnet: "2001:db8:67::/64", Prefix: "2001:db8:1000:ab00::/56", Hardware: []string{other}}},
+		{"door", &adminv1.Reservation{Address: "10.67.0.201", ClientId: []string{"00:01:02"}, Name: "door"}},
+		{"door", &adminv1.Reservation{Address: "10.67.0.201", CircuitId: []string{"text:ge-0/0/9"}, Name: "door"}},
+	} {
+		conn := admintest.Connect(t, admintest.Sample6(t))
+		_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(admintest.Deadline(t),
+			&adminv1.CreateReservationRequest{Reservation: tt.record})
+		if err != nil {
+			t.Fatalf("%v: %v", tt.record, err)
+		}
+		resp, err := adminv1.NewDeviceServiceClient(conn).FindDevices(admintest.Deadline(t),
+			&adminv1.FindDevicesRequest{Search: tt.search})
+		if got := resp.GetDevices(); err != nil || len(got) != 1 || len(got[0].GetReservations()) != 1 {
+			t.Errorf("%s: got %v, %v, want one device with the reservation %v", tt.search, got, err, tt.record)
+		}
+	}
+}
+
 // The DHCPv6 lease names the card, whose IPv4 lease comes earlier in the table.
 func TestFindDevices_ByTheReservationOfItsDUID(t *testing.T) {
 	conn := admintest.Connect(t, admintest.Sample6(t))

@@ -112,6 +112,20 @@ func (p *Parser) Details(m *Message) Details {
 	return details4(&p.v4)
 }
 
+// sender is like Details, but sets only the fields Client and Hardware.
+func (p *Parser) sender(m *Message) (d Details) {
+	switch c, ok := p.parse(m); {
+	case !ok:
+	case c.ipv6:
+		d.Client = dhcp6.Machine(&p.v6)
+		d.Hardware, _ = p.v6.Origin(&dhcp.Ingress{Src: m.Src, Hardware: m.Frame})
+	default:
+		d.Client, _ = p.v4.ClientKey()
+		d.Hardware = string(p.v4.Hardware())
+	}
+	return d
+}
+
 func details4(q *dhcp4.Query) Details {
 	info, _ := q.Options.Get(optRelayInfo)
 	d := Details{

@@ -81,8 +81,12 @@ func (s *Store) Find(q *Query) (found []Message) {
 	if q.SentNames {
 		most = sendersMax
 	}
+	read := p.Details
+	if words.IsEmpty() && !q.Address.IsValid() {
+		read = p.sender
+	}
 	for m := range s.All() {
-		d := p.Details(m)
+		d := read(m)
 		is := !q.SentNames && q.is(words, &d)
 		if !is && (exact || !q.occursIn(words, &d)) {
 			continue

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"iter"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 
 	"port67/server/diag/lastseen"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
 	"port67/storage/lease"
@@ -106,6 +108,29 @@ func (d Devices) Signatures() *lease.Signatures {
 		all.Add(lease.OctetsSignature(id.Value))
 	}
 	return all
+}
+
+// siftLen is the number of leases that one step of a search returns at most.
+const siftLen = 128
+
+// leases yields the leases of the devices, and perhaps others, by ascending address.
+func (d Devices) leases(v storage.View) iter.Seq[lease.Lease] {
+	if d == nil {
+		return v.Leases(netip.Addr{})
+	}
+	return func(yield func(lease.Lease) bool) {
+		wanted := *d.Signatures()
+		piece := make([]lease.Lease, 0, siftLen)
+		var from netip.Addr
+		for more := true; more; more = from.IsValid() {
+			piece, from = v.SiftLeases(piece[:0], wanted, from)
+			for _, l := range piece {
+				if !yield(l) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // searchedMax is the maximum number of devices in a search, whose results are limited.

@@ -294,7 +294,7 @@ func withoutMoved(all []*client) []*client {
 func (r *run) findLeases() {
 	v, seed := r.guide.View(), maphash.MakeSeed()
 	silent := map[*config.Link][]uint64{}
-	for l := range v.Leases(netip.Addr{}) {
+	for l := range r.Devices.leases(v) {
 		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" || !r.Devices.Has(l.Client, l.CHAddr) {
 			continue
 		}
