@@ -81,16 +81,15 @@ func flow[T any](items []T, format func(T) string) string {
 // quote returns s as a YAML scalar: plain if that is unambiguous, otherwise in double quotes.
 func quote(s string) string {
 	plain := s != "" && !strings.EqualFold(s, "null") && s[0] != '-' && s[0] != '.' && s[len(s)-1] != '.'
-	for _, r := range s {
+	special := func(r rune) bool {
 		letter := r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
-		if !letter && !strings.ContainsRune("-._/ ", r) {
-			plain = false
-		}
+		return !letter && !strings.ContainsRune("-._/ ", r)
 	}
-	if plain && strings.TrimSpace(s) == s && !strings.Contains(s, "  ") {
+	if plain && !strings.ContainsFunc(s, special) && strings.TrimSpace(s) == s && !strings.Contains(s, "  ") {
 		return s
 	}
 	var b strings.Builder
+	b.Grow(len(s) + len(s)/4 + 2) // Room for some escapes.
 	b.WriteByte('"')
 	for _, r := range s {
 		switch {

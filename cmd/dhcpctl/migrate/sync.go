@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,10 @@ import (
 )
 
 const syncFolderDefault = "/var/lib/port67-sync"
+
+// syncBallast is the size of a block that a run allocates and never uses, so that it occupies no memory. The
+// collector counts the block as used, and therefore runs seldom while the heap is small.
+const syncBallast = 32 << 20
 
 // syncedBegins is the start of the texts that sync writes.
 const syncedBegins = configfile.SyncedBegins
@@ -123,6 +128,7 @@ the result. The help of the parent command lists the cases that need --accept.`
 
 // runSync makes one run. The caller holds the lock, so that the last run applies the newest files.
 func runSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (err error) {
+	defer runtime.KeepAlive(make([]byte, syncBallast))
 	j.run.Before, err = syncguard.Load(j.folder)
 	if err != nil {
 		return err

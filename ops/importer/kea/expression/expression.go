@@ -152,6 +152,9 @@ func addressPrefix(s string) int {
 	for n < len(s) && (strings.IndexByte("0123456789abcdefABCDEF.:", s[n]) >= 0) {
 		n++
 	}
+	if !strings.ContainsAny(s[:n], ".:") { // Most words are no addresses, and an error is expensive.
+		return 0
+	}
 	if _, err := netip.ParseAddr(s[:n]); err != nil {
 		return 0
 	}
