@@ -441,7 +441,8 @@ type ListAuditRequest struct {
 	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// author, if set, selects the records of one user. The author "ada as console" matches ada and console.
+	// author, if set, selects the records of one user. A record whose author is "ada as console" is selected
+	// both by ada and by console.
 	Author string `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
 	// search, if set, must occur in author, source, method, subject, outcome, description or diff.
 	Search        string                 `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`

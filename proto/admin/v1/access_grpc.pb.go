@@ -49,8 +49,9 @@ type AccessServiceClient interface {
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
 	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
 	// node that created it is reachable and has not restarted. The link expires after ten minutes. Without a
-	// quorum, a caller on the local socket that names no account gets a read-only link. The link and its login
-	// end with the caller's account, and never have more rights than that account has.
+	// quorum, the call returns a read-only link, but only if the caller uses the local socket and names no
+	// account. If the caller's account is disabled or deleted, the link and the login made with it become
+	// invalid. They never have more rights than the caller's account has.
 	CreateLoginLink(ctx context.Context, in *CreateLoginLinkRequest, opts ...grpc.CallOption) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
@@ -75,8 +76,8 @@ type AccessServiceClient interface {
 	// ListAudit returns the changes made through this API, newest first. Logins and logouts are not recorded.
 	// The cluster keeps the newest 10,000 records.
 	ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error)
-	// GetAuditRecord returns one audit record, with all affected reservations that are stored outside the
-	// configuration file.
+	// GetAuditRecord returns one audit record. The response also lists the reservations that the recorded
+	// change affected, if they are stored outside the configuration file.
 	GetAuditRecord(ctx context.Context, in *GetAuditRecordRequest, opts ...grpc.CallOption) (*GetAuditRecordResponse, error)
 	// ExportAudit streams the stored audit records, oldest first.
 	ExportAudit(ctx context.Context, in *ExportAuditRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportAuditResponse], error)
@@ -262,8 +263,9 @@ type AccessServiceServer interface {
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
 	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
 	// node that created it is reachable and has not restarted. The link expires after ten minutes. Without a
-	// quorum, a caller on the local socket that names no account gets a read-only link. The link and its login
-	// end with the caller's account, and never have more rights than that account has.
+	// quorum, the call returns a read-only link, but only if the caller uses the local socket and names no
+	// account. If the caller's account is disabled or deleted, the link and the login made with it become
+	// invalid. They never have more rights than the caller's account has.
 	CreateLoginLink(context.Context, *CreateLoginLinkRequest) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)
@@ -288,8 +290,8 @@ type AccessServiceServer interface {
 	// ListAudit returns the changes made through this API, newest first. Logins and logouts are not recorded.
 	// The cluster keeps the newest 10,000 records.
 	ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error)
-	// GetAuditRecord returns one audit record, with all affected reservations that are stored outside the
-	// configuration file.
+	// GetAuditRecord returns one audit record. The response also lists the reservations that the recorded
+	// change affected, if they are stored outside the configuration file.
 	GetAuditRecord(context.Context, *GetAuditRecordRequest) (*GetAuditRecordResponse, error)
 	// ExportAudit streams the stored audit records, oldest first.
 	ExportAudit(*ExportAuditRequest, grpc.ServerStreamingServer[ExportAuditResponse]) error

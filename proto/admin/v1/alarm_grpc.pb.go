@@ -34,11 +34,11 @@ type AlarmServiceClient interface {
 	// ListAlarms returns the active alarms of the answering node and of all nodes that it can reach. It needs
 	// no quorum.
 	ListAlarms(ctx context.Context, in *ListAlarmsRequest, opts ...grpc.CallOption) (*ListAlarmsResponse, error)
-	// ListAlarmHistory returns the alarms and the changes of the leader of the last 90 days, as the answering
-	// node and all nodes that it can reach remember them. It needs no quorum.
+	// ListAlarmHistory returns the alarms and the leader changes of the last 90 days. The answering node
+	// combines its own history with the histories of all nodes that it can reach. The call needs no quorum.
 	ListAlarmHistory(ctx context.Context, in *ListAlarmHistoryRequest, opts ...grpc.CallOption) (*ListAlarmHistoryResponse, error)
-	// MuteAlarm keeps an active alarm out of the verdict until the time is over, or until the alarm becomes more
-	// severe. It needs no quorum.
+	// MuteAlarm keeps an active alarm out of the verdict, which is the first line of dhcpctl status. The mute
+	// ends after the requested time, or when the alarm becomes more severe. The call needs no quorum.
 	MuteAlarm(ctx context.Context, in *MuteAlarmRequest, opts ...grpc.CallOption) (*MuteAlarmResponse, error)
 	// UnmuteAlarm ends a mute early. It needs no quorum.
 	UnmuteAlarm(ctx context.Context, in *UnmuteAlarmRequest, opts ...grpc.CallOption) (*UnmuteAlarmResponse, error)
@@ -101,11 +101,11 @@ type AlarmServiceServer interface {
 	// ListAlarms returns the active alarms of the answering node and of all nodes that it can reach. It needs
 	// no quorum.
 	ListAlarms(context.Context, *ListAlarmsRequest) (*ListAlarmsResponse, error)
-	// ListAlarmHistory returns the alarms and the changes of the leader of the last 90 days, as the answering
-	// node and all nodes that it can reach remember them. It needs no quorum.
+	// ListAlarmHistory returns the alarms and the leader changes of the last 90 days. The answering node
+	// combines its own history with the histories of all nodes that it can reach. The call needs no quorum.
 	ListAlarmHistory(context.Context, *ListAlarmHistoryRequest) (*ListAlarmHistoryResponse, error)
-	// MuteAlarm keeps an active alarm out of the verdict until the time is over, or until the alarm becomes more
-	// severe. It needs no quorum.
+	// MuteAlarm keeps an active alarm out of the verdict, which is the first line of dhcpctl status. The mute
+	// ends after the requested time, or when the alarm becomes more severe. The call needs no quorum.
 	MuteAlarm(context.Context, *MuteAlarmRequest) (*MuteAlarmResponse, error)
 	// UnmuteAlarm ends a mute early. It needs no quorum.
 	UnmuteAlarm(context.Context, *UnmuteAlarmRequest) (*UnmuteAlarmResponse, error)

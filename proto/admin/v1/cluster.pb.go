@@ -359,10 +359,11 @@ func (x *Node) GetApart() []string {
 
 type GetStatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// all_nodes, if true, adds the reports of the other running nodes to unserved_clients and
-	// shared_addresses, and sets problems and devices.
+	// all_nodes, if true, makes the response fields unserved_clients and shared_addresses include the reports
+	// of the other running nodes. The response then also contains the fields problems and devices.
 	AllNodes bool `protobuf:"varint,1,opt,name=all_nodes,json=allNodes,proto3" json:"all_nodes,omitempty"`
-	// restore_wait, if true, sets restore_wait in the response. The node then reads all leases.
+	// restore_wait, if true, fills in the response field restore_wait, which says how long a restore would
+	// close the pools to new clients. To compute that time, the node reads all leases.
 	RestoreWait   bool `protobuf:"varint,2,opt,name=restore_wait,json=restoreWait,proto3" json:"restore_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4171,7 +4172,7 @@ func (x *ForgetOldNodesResponse) GetOldNodes() []string {
 	return nil
 }
 
-// ConfirmRestoreRequest needs credentials, labels or both.
+// ConfirmRestoreRequest must set the field credentials, the field labels, or both.
 type ConfirmRestoreRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// credentials confirms the passwords, tokens and single sign-on of the restored administrators.

@@ -69,13 +69,15 @@ type ClusterServiceClient interface {
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
 	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
-	// recovery begins as after a restore. Never call it while the other half serves alone. It needs no quorum.
-	// If the nodes have an arbiter that does not decide, the call lasts up to 75 s longer.
+	// recovery begins, which closes pools to new clients as after a restore. Never call TakeOver while the
+	// other half of the voters serves clients on its own. The call needs no quorum. If an arbiter is configured
+	// but does not decide which half continues, the call lasts up to 75 s longer.
 	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverResponse, error)
-	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
-	// seven days, and the nodes that receive them.
+	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the
+	// last seven days. Each entry also names the nodes that receive these broadcasts.
 	ListRelays(ctx context.Context, in *ListRelaysRequest, opts ...grpc.CallOption) (*ListRelaysResponse, error)
-	// ForgetRelay makes the running nodes forget a relay agent, until it sends another message.
+	// ForgetRelay makes the running nodes forget a relay agent. The relay agent is listed again as soon as it
+	// sends another message.
 	ForgetRelay(ctx context.Context, in *ForgetRelayRequest, opts ...grpc.CallOption) (*ForgetRelayResponse, error)
 	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
@@ -85,33 +87,40 @@ type ClusterServiceClient interface {
 	// GetAuthorities returns the certificate authorities that the cluster trusts.
 	GetAuthorities(ctx context.Context, in *GetAuthoritiesRequest, opts ...grpc.CallOption) (*GetAuthoritiesResponse, error)
 	// AddAuthority begins to replace the cluster's certificate authority. The cluster creates a new authority,
-	// trusts it in addition to the old one, and signs the certificates of accounts with it. If a replacement has
-	// already begun, the call is refused.
+	// and trusts both the new and the old authority. From then on, the new authority signs the certificates of
+	// accounts. If a replacement has already begun, the call is refused.
 	AddAuthority(ctx context.Context, in *AddAuthorityRequest, opts ...grpc.CallOption) (*AddAuthorityResponse, error)
-	// RetireAuthority finishes the replacement. All nodes get certificates from the new authority, and then
-	// refuse every certificate of the old one. Every member must be running. After a failure, call it again.
+	// RetireAuthority finishes the replacement of the certificate authority, which AddAuthority has begun. All
+	// nodes get certificates from the new authority, and then refuse every certificate of the old authority.
+	// Every member must be running. If the call fails, repeat it.
 	RetireAuthority(ctx context.Context, in *RetireAuthorityRequest, opts ...grpc.CallOption) (*RetireAuthorityResponse, error)
-	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
-	// call is safe only if all clients were powered off during an outage for at least the given duration. It is
+	// AdvanceTime moves the cluster's own clock forward by the given duration. All bookings (the periods for
+	// which addresses are kept for clients) then end earlier by that duration. This cannot be undone. The call
+	// is safe only if all clients were powered off during an outage for at least the given duration. It is
 	// refused if a member is not responding.
 	AdvanceTime(ctx context.Context, in *AdvanceTimeRequest, opts ...grpc.CallOption) (*AdvanceTimeResponse, error)
-	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
+	// EndRecovery ends a recovery early, so that new clients get addresses. A recovery is the period after a
+	// restore in which pools are closed to new clients.
 	EndRecovery(ctx context.Context, in *EndRecoveryRequest, opts ...grpc.CallOption) (*EndRecoveryResponse, error)
-	// ForgetOldNodes ends the search for the nodes in GetStatusResponse.old_nodes. Call it only when their data
-	// is wiped. It is refused while one of them serves clients.
+	// ForgetOldNodes makes the cluster stop looking for the former members that GetStatusResponse.old_nodes
+	// lists. Call it only after you have wiped the data of these nodes. The call is refused while one of these
+	// nodes serves clients.
 	ForgetOldNodes(ctx context.Context, in *ForgetOldNodesRequest, opts ...grpc.CallOption) (*ForgetOldNodesResponse, error)
-	// ConfirmRestore releases what a restore has withheld, because it may have been withdrawn after the backup.
-	// Credentials can be confirmed only on the local socket.
+	// ConfirmRestore confirms that restored data is still valid. A restored cluster withholds the credentials
+	// of administrators and the boot scripts that read labels, because these credentials or labels may have
+	// been withdrawn after the backup was made. The call makes them usable again. Credentials can be confirmed
+	// only on the local socket.
 	ConfirmRestore(ctx context.Context, in *ConfirmRestoreRequest, opts ...grpc.CallOption) (*ConfirmRestoreResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
 	// support the new level. The level is raised only if all members support the new level, respond, and have
 	// the same state.
 	FinalizeUpgrade(ctx context.Context, in *FinalizeUpgradeRequest, opts ...grpc.CallOption) (*FinalizeUpgradeResponse, error)
-	// ListPrograms returns the program that each member would run after a restart. Each member runs its
-	// installed program to learn the version, and to check its node file.
+	// ListPrograms describes the installed port67d program that each member would run after a restart. To
+	// answer, each member runs that program, which reports its version and checks the member's node file.
 	ListPrograms(ctx context.Context, in *ListProgramsRequest, opts ...grpc.CallOption) (*ListProgramsResponse, error)
-	// RestartNode makes a node drain and exit, so that systemd starts the installed program. It is refused if
-	// that program has a problem, if another node is stopping, or if the cluster cannot spare the node.
+	// RestartNode makes a node hand its clients to the other nodes and exit. systemd then starts the port67d
+	// program that is installed on the node's machine. The call is refused if that program has a problem, if
+	// another node is stopping, or if the cluster cannot spare the node.
 	RestartNode(ctx context.Context, in *RestartNodeRequest, opts ...grpc.CallOption) (*RestartNodeResponse, error)
 	// CompareNodes compares the replicated state of all members at the newest log entry that the answering node
 	// has applied. The call may take a second.
@@ -125,8 +134,8 @@ type ClusterServiceClient interface {
 	// GetTraffic returns the number of messages that the answering node has received since it started, by
 	// outcome.
 	GetTraffic(ctx context.Context, in *GetTrafficRequest, opts ...grpc.CallOption) (*GetTrafficResponse, error)
-	// GetActivity returns the work of all nodes in the last hour. The nodes keep it in memory, so it survives
-	// while at least one node runs.
+	// GetActivity returns samples of the workload of all nodes in the last hour. The nodes keep the samples
+	// only in memory, so the samples are lost if all nodes are stopped at the same time.
 	GetActivity(ctx context.Context, in *GetActivityRequest, opts ...grpc.CallOption) (*GetActivityResponse, error)
 }
 
@@ -429,13 +438,15 @@ type ClusterServiceServer interface {
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
 	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
-	// recovery begins as after a restore. Never call it while the other half serves alone. It needs no quorum.
-	// If the nodes have an arbiter that does not decide, the call lasts up to 75 s longer.
+	// recovery begins, which closes pools to new clients as after a restore. Never call TakeOver while the
+	// other half of the voters serves clients on its own. The call needs no quorum. If an arbiter is configured
+	// but does not decide which half continues, the call lasts up to 75 s longer.
 	TakeOver(context.Context, *TakeOverRequest) (*TakeOverResponse, error)
-	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
-	// seven days, and the nodes that receive them.
+	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the
+	// last seven days. Each entry also names the nodes that receive these broadcasts.
 	ListRelays(context.Context, *ListRelaysRequest) (*ListRelaysResponse, error)
-	// ForgetRelay makes the running nodes forget a relay agent, until it sends another message.
+	// ForgetRelay makes the running nodes forget a relay agent. The relay agent is listed again as soon as it
+	// sends another message.
 	ForgetRelay(context.Context, *ForgetRelayRequest) (*ForgetRelayResponse, error)
 	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
@@ -445,33 +456,40 @@ type ClusterServiceServer interface {
 	// GetAuthorities returns the certificate authorities that the cluster trusts.
 	GetAuthorities(context.Context, *GetAuthoritiesRequest) (*GetAuthoritiesResponse, error)
 	// AddAuthority begins to replace the cluster's certificate authority. The cluster creates a new authority,
-	// trusts it in addition to the old one, and signs the certificates of accounts with it. If a replacement has
-	// already begun, the call is refused.
+	// and trusts both the new and the old authority. From then on, the new authority signs the certificates of
+	// accounts. If a replacement has already begun, the call is refused.
 	AddAuthority(context.Context, *AddAuthorityRequest) (*AddAuthorityResponse, error)
-	// RetireAuthority finishes the replacement. All nodes get certificates from the new authority, and then
-	// refuse every certificate of the old one. Every member must be running. After a failure, call it again.
+	// RetireAuthority finishes the replacement of the certificate authority, which AddAuthority has begun. All
+	// nodes get certificates from the new authority, and then refuse every certificate of the old authority.
+	// Every member must be running. If the call fails, repeat it.
 	RetireAuthority(context.Context, *RetireAuthorityRequest) (*RetireAuthorityResponse, error)
-	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
-	// call is safe only if all clients were powered off during an outage for at least the given duration. It is
+	// AdvanceTime moves the cluster's own clock forward by the given duration. All bookings (the periods for
+	// which addresses are kept for clients) then end earlier by that duration. This cannot be undone. The call
+	// is safe only if all clients were powered off during an outage for at least the given duration. It is
 	// refused if a member is not responding.
 	AdvanceTime(context.Context, *AdvanceTimeRequest) (*AdvanceTimeResponse, error)
-	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
+	// EndRecovery ends a recovery early, so that new clients get addresses. A recovery is the period after a
+	// restore in which pools are closed to new clients.
 	EndRecovery(context.Context, *EndRecoveryRequest) (*EndRecoveryResponse, error)
-	// ForgetOldNodes ends the search for the nodes in GetStatusResponse.old_nodes. Call it only when their data
-	// is wiped. It is refused while one of them serves clients.
+	// ForgetOldNodes makes the cluster stop looking for the former members that GetStatusResponse.old_nodes
+	// lists. Call it only after you have wiped the data of these nodes. The call is refused while one of these
+	// nodes serves clients.
 	ForgetOldNodes(context.Context, *ForgetOldNodesRequest) (*ForgetOldNodesResponse, error)
-	// ConfirmRestore releases what a restore has withheld, because it may have been withdrawn after the backup.
-	// Credentials can be confirmed only on the local socket.
+	// ConfirmRestore confirms that restored data is still valid. A restored cluster withholds the credentials
+	// of administrators and the boot scripts that read labels, because these credentials or labels may have
+	// been withdrawn after the backup was made. The call makes them usable again. Credentials can be confirmed
+	// only on the local socket.
 	ConfirmRestore(context.Context, *ConfirmRestoreRequest) (*ConfirmRestoreResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
 	// support the new level. The level is raised only if all members support the new level, respond, and have
 	// the same state.
 	FinalizeUpgrade(context.Context, *FinalizeUpgradeRequest) (*FinalizeUpgradeResponse, error)
-	// ListPrograms returns the program that each member would run after a restart. Each member runs its
-	// installed program to learn the version, and to check its node file.
+	// ListPrograms describes the installed port67d program that each member would run after a restart. To
+	// answer, each member runs that program, which reports its version and checks the member's node file.
 	ListPrograms(context.Context, *ListProgramsRequest) (*ListProgramsResponse, error)
-	// RestartNode makes a node drain and exit, so that systemd starts the installed program. It is refused if
-	// that program has a problem, if another node is stopping, or if the cluster cannot spare the node.
+	// RestartNode makes a node hand its clients to the other nodes and exit. systemd then starts the port67d
+	// program that is installed on the node's machine. The call is refused if that program has a problem, if
+	// another node is stopping, or if the cluster cannot spare the node.
 	RestartNode(context.Context, *RestartNodeRequest) (*RestartNodeResponse, error)
 	// CompareNodes compares the replicated state of all members at the newest log entry that the answering node
 	// has applied. The call may take a second.
@@ -485,8 +503,8 @@ type ClusterServiceServer interface {
 	// GetTraffic returns the number of messages that the answering node has received since it started, by
 	// outcome.
 	GetTraffic(context.Context, *GetTrafficRequest) (*GetTrafficResponse, error)
-	// GetActivity returns the work of all nodes in the last hour. The nodes keep it in memory, so it survives
-	// while at least one node runs.
+	// GetActivity returns samples of the workload of all nodes in the last hour. The nodes keep the samples
+	// only in memory, so the samples are lost if all nodes are stopped at the same time.
 	GetActivity(context.Context, *GetActivityRequest) (*GetActivityResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

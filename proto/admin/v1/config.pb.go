@@ -779,8 +779,8 @@ type ListRevisionsRequest struct {
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Stale     bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
-	// changes requests the changes of each revision. Computing them takes a moment if the configuration is
-	// large.
+	// changes, if true, makes the response list what each revision has changed. Computing these lists takes a
+	// moment if the configuration is large.
 	Changes       bool `protobuf:"varint,4,opt,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

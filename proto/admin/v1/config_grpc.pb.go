@@ -33,29 +33,33 @@ const (
 // ConfigService shows the configuration of the cluster and its earlier revisions, and replaces the
 // configuration as a whole.
 //
-// Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
-// text. If that line is missing, the base revision is expected_revision or, if that is not set, the caller's
-// last text without the line. A text without the line does not remove reservations that have the key keep,
-// or blocks that no such text has taken over.
+// Every configuration text has a base revision, which is the revision from which the text was made. GetConfig
+// names the base revision in the first line of the text, the revision line. A text without a revision line is
+// called a file. The base revision of a file is expected_revision. If expected_revision is not set, the base
+// revision is the last file that the caller has applied. Applying a file does not remove reservations that
+// have the key keep. It does not unblock a blocked device either, unless an earlier file contained the class
+// that blocks the device.
 //
-// Unless overwrite is set, ApplyConfig refuses to undo a change that another account is known to have made
-// since the caller's last text without the line. If the text has that first line or the request sets
-// protect, ApplyConfig refuses everything that DiffConfig lists as overwritten.
+// ApplyConfig refuses a file that would undo a change that another account is known to have made since the
+// caller's last file. The check is stricter if the text has a revision line, or if the request sets protect.
+// ApplyConfig then refuses to undo any change that DiffConfig lists in its field overwritten. If the request
+// sets overwrite, ApplyConfig makes neither check.
 type ConfigServiceClient interface {
 	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(ctx context.Context, in *GetConfigRequest, opts ...grpc.CallOption) (*GetConfigResponse, error)
 	// ListRevisions returns the revisions that the cluster still keeps, newest first.
 	ListRevisions(ctx context.Context, in *ListRevisionsRequest, opts ...grpc.CallOption) (*ListRevisionsResponse, error)
-	// DiffConfig returns the changes that a configuration would make, and the leases that would be stranded
-	// because their clients could not keep their addresses.
+	// DiffConfig returns the changes that a configuration would make. It also returns the stranded leases,
+	// which are the leases whose clients could not keep their addresses.
 	DiffConfig(ctx context.Context, in *DiffConfigRequest, opts ...grpc.CallOption) (*DiffConfigResponse, error)
-	// ApplyConfig applies a configuration on all nodes. INVALID_ARGUMENT lists each problem as a field
-	// violation, with its line and column. FAILED_PRECONDITION of type OVERWRITE lists the changes by other
-	// users that the text would undo.
+	// ApplyConfig applies a configuration on all nodes. If the text is invalid, the error INVALID_ARGUMENT
+	// lists each problem as a field violation, with its line and column. If the call is refused because the
+	// text would undo changes by other users, the error FAILED_PRECONDITION of type OVERWRITE lists these
+	// changes.
 	ApplyConfig(ctx context.Context, in *ApplyConfigRequest, opts ...grpc.CallOption) (*ApplyConfigResponse, error)
-	// RollbackConfig applies an earlier revision again, as a new revision. The caller's own later changes are
-	// undone. With protect, later changes by other users are undone only if overwrite or expected_revision is
-	// set.
+	// RollbackConfig applies an earlier revision again, as a new revision. This undoes all changes that were
+	// made since the earlier revision. If protect is set, the call refuses to undo changes by other users, but
+	// still undoes the caller's own changes. protect has no effect if overwrite or expected_revision is set.
 	RollbackConfig(ctx context.Context, in *RollbackConfigRequest, opts ...grpc.CallOption) (*RollbackConfigResponse, error)
 }
 
@@ -124,29 +128,33 @@ func (c *configServiceClient) RollbackConfig(ctx context.Context, in *RollbackCo
 // ConfigService shows the configuration of the cluster and its earlier revisions, and replaces the
 // configuration as a whole.
 //
-// Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
-// text. If that line is missing, the base revision is expected_revision or, if that is not set, the caller's
-// last text without the line. A text without the line does not remove reservations that have the key keep,
-// or blocks that no such text has taken over.
+// Every configuration text has a base revision, which is the revision from which the text was made. GetConfig
+// names the base revision in the first line of the text, the revision line. A text without a revision line is
+// called a file. The base revision of a file is expected_revision. If expected_revision is not set, the base
+// revision is the last file that the caller has applied. Applying a file does not remove reservations that
+// have the key keep. It does not unblock a blocked device either, unless an earlier file contained the class
+// that blocks the device.
 //
-// Unless overwrite is set, ApplyConfig refuses to undo a change that another account is known to have made
-// since the caller's last text without the line. If the text has that first line or the request sets
-// protect, ApplyConfig refuses everything that DiffConfig lists as overwritten.
+// ApplyConfig refuses a file that would undo a change that another account is known to have made since the
+// caller's last file. The check is stricter if the text has a revision line, or if the request sets protect.
+// ApplyConfig then refuses to undo any change that DiffConfig lists in its field overwritten. If the request
+// sets overwrite, ApplyConfig makes neither check.
 type ConfigServiceServer interface {
 	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(context.Context, *GetConfigRequest) (*GetConfigResponse, error)
 	// ListRevisions returns the revisions that the cluster still keeps, newest first.
 	ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error)
-	// DiffConfig returns the changes that a configuration would make, and the leases that would be stranded
-	// because their clients could not keep their addresses.
+	// DiffConfig returns the changes that a configuration would make. It also returns the stranded leases,
+	// which are the leases whose clients could not keep their addresses.
 	DiffConfig(context.Context, *DiffConfigRequest) (*DiffConfigResponse, error)
-	// ApplyConfig applies a configuration on all nodes. INVALID_ARGUMENT lists each problem as a field
-	// violation, with its line and column. FAILED_PRECONDITION of type OVERWRITE lists the changes by other
-	// users that the text would undo.
+	// ApplyConfig applies a configuration on all nodes. If the text is invalid, the error INVALID_ARGUMENT
+	// lists each problem as a field violation, with its line and column. If the call is refused because the
+	// text would undo changes by other users, the error FAILED_PRECONDITION of type OVERWRITE lists these
+	// changes.
 	ApplyConfig(context.Context, *ApplyConfigRequest) (*ApplyConfigResponse, error)
-	// RollbackConfig applies an earlier revision again, as a new revision. The caller's own later changes are
-	// undone. With protect, later changes by other users are undone only if overwrite or expected_revision is
-	// set.
+	// RollbackConfig applies an earlier revision again, as a new revision. This undoes all changes that were
+	// made since the earlier revision. If protect is set, the call refuses to undo changes by other users, but
+	// still undoes the caller's own changes. protect has no effect if overwrite or expected_revision is set.
 	RollbackConfig(context.Context, *RollbackConfigRequest) (*RollbackConfigResponse, error)
 	mustEmbedUnimplementedConfigServiceServer()
 }

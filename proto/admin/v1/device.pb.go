@@ -88,8 +88,8 @@ type FindDevicesRequest struct {
 	// search is a name, an address or prefix, a hardware address, a client identifier, a DUID, or the circuit or remote
 	// ID of a relay agent.
 	Search string `protobuf:"bytes,1,opt,name=search,proto3" json:"search,omitempty"`
-	// link, if set, is the location that the forecasts assume, as in ExplainRequest. The response then
-	// contains no advice.
+	// link, if set, names a link in the same way as ExplainRequest.link. The forecasts in the response then
+	// show the answers that the device would get on that link, and the response contains no advice.
 	Link          string `protobuf:"bytes,2,opt,name=link,proto3" json:"link,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -838,7 +838,8 @@ type ListDevicesRequest struct {
 	Subnet string `protobuf:"bytes,4,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	// states, if set, limits the list to devices in one of these states.
 	States []DeviceState `protobuf:"varint,5,rep,packed,name=states,proto3,enum=port67.admin.v1.DeviceState" json:"states,omitempty"`
-	// reserved and random_hardware, if set, must equal the fields of ListedDevice.
+	// reserved and random_hardware are filters. Each, if set, selects the devices that have the same value in
+	// the ListedDevice field of the same name.
 	Reserved       *bool `protobuf:"varint,6,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
 	RandomHardware *bool `protobuf:"varint,7,opt,name=random_hardware,json=randomHardware,proto3,oneof" json:"random_hardware,omitempty"`
 	// order_by is name (the default), address, subnet, manufacturer, last_time or state. Append " desc" to

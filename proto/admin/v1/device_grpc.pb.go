@@ -42,8 +42,8 @@ type DeviceServiceClient interface {
 	// ListDevices returns one entry for each device that has a lease, a reservation or a remembered message.
 	ListDevices(ctx context.Context, in *ListDevicesRequest, opts ...grpc.CallOption) (*ListDevicesResponse, error)
 	// ReserveDevices gives each device a reservation unless it has one, and adds labels to these reservations.
-	// A new reservation has the device's address, or else a free address of its subnet. The call needs a quorum,
-	// and changes all devices or none.
+	// A new reservation gets the device's address. If the device has no address, the reservation gets a free
+	// address in the device's subnet. The call needs a quorum, and changes all devices or none.
 	ReserveDevices(ctx context.Context, in *ReserveDevicesRequest, opts ...grpc.CallOption) (*ReserveDevicesResponse, error)
 	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
 	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets
@@ -148,8 +148,8 @@ type DeviceServiceServer interface {
 	// ListDevices returns one entry for each device that has a lease, a reservation or a remembered message.
 	ListDevices(context.Context, *ListDevicesRequest) (*ListDevicesResponse, error)
 	// ReserveDevices gives each device a reservation unless it has one, and adds labels to these reservations.
-	// A new reservation has the device's address, or else a free address of its subnet. The call needs a quorum,
-	// and changes all devices or none.
+	// A new reservation gets the device's address. If the device has no address, the reservation gets a free
+	// address in the device's subnet. The call needs a quorum, and changes all devices or none.
 	ReserveDevices(context.Context, *ReserveDevicesRequest) (*ReserveDevicesResponse, error)
 	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
 	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets

@@ -81,10 +81,11 @@ type ListFindingsRequest struct {
 	// small amount of data to measure the speed of each disk. The answering node calls the other nodes with the
 	// caller's token, so without a token only the answering node is examined.
 	Nodes bool `protobuf:"varint,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
-	// only_alarms, if true, returns only the findings that are alarms, and nodes has no effect. The call is
-	// then quick even on a large site, where the alarms may be ten seconds old.
+	// only_alarms, if true, returns only the findings that are alarms. The field nodes is then ignored, and the
+	// call is quick even on a large site. On such a site, the result may be ten seconds old.
 	OnlyAlarms bool `protobuf:"varint,2,opt,name=only_alarms,json=onlyAlarms,proto3" json:"only_alarms,omitempty"`
-	// alarm_subnets lists prefixes. only_alarms omits the alarms about all other subnets.
+	// alarm_subnets lists the prefixes of subnets. If only_alarms is true, an alarm about a subnet is returned
+	// only if that subnet is in this list.
 	AlarmSubnets  []string `protobuf:"bytes,3,rep,name=alarm_subnets,json=alarmSubnets,proto3" json:"alarm_subnets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -23,9 +23,11 @@ const (
 )
 
 // ExplainRequest describes a message and how it reaches the node. If packet is not set, the message is built
-// from the other fields. If none of relay, interface, link and ciaddr is set, the client's location and the
-// options that the request does not describe come from the client's last message, or else from its lease. If
-// only hardware identifies the client, the client identifier comes from there, too.
+// from the other fields. The fields relay, interface, link and ciaddr give the client's location. If the
+// request sets none of these four fields, the node copies the location from the client's last message. The
+// node then also copies the options that the request does not specify. If no last message is known, the node
+// uses the client's lease instead. If the request identifies the client only by the field hardware, the node
+// also copies the client identifier from the last message or the lease.
 type ExplainRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// packet is a BOOTP or DHCPv4 message: the payload of a UDP datagram.

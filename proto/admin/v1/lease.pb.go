@@ -886,29 +886,30 @@ type ListLeasesRequest struct {
 	// page_token is the next_page_token of the previous page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// subnet, if set, selects the addresses in this prefix. The prefix does not have to be a configured subnet.
-	// If it is, the subnet's delegated prefixes are selected too.
+	// If the prefix is a configured subnet, the delegated prefixes of that subnet are selected too.
 	Subnet string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	// statuses, if set, selects the leases that have one of these statuses.
 	Statuses []LeaseStatus `protobuf:"varint,4,rep,packed,name=statuses,proto3,enum=port67.admin.v1.LeaseStatus" json:"statuses,omitempty"`
 	// search, if set, must occur in the address, client, hardware address, hostname, circuit ID, remote ID or
-	// vendor class. The search is case-insensitive. It also finds a part of a hardware address in any notation,
-	// and the name as the device has sent it.
+	// vendor class. The search is case-insensitive. A part of a hardware address may be written in any
+	// notation. The search also looks in the original host name, as the device has sent it.
 	Search string `protobuf:"bytes,5,opt,name=search,proto3" json:"search,omitempty"`
 	// stale, if true, reads the answering node's own copy of the state, which may be out of date. Such a read
 	// needs no quorum.
 	Stale bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
 	// family, if set, selects one IP version.
 	Family AddressFamily `protobuf:"varint,7,opt,name=family,proto3,enum=port67.admin.v1.AddressFamily" json:"family,omitempty"`
-	// client, if set, selects the leases of one client. It is a key as in Lease, or duid: followed by a DUID in
-	// hex (all IAs of a machine), or a hardware address (all IPv4 and IPv6 leases of a machine).
+	// client, if set, selects the leases of one client. The value has one of three forms. A client key, as in
+	// Lease.client, selects that client. "duid:" followed by a DUID in hex selects all identity associations
+	// (IAs) of a machine. A hardware address selects all IPv4 and IPv6 leases of a machine.
 	Client string `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
-	// hostname, if set, selects the leases with this host name. Case is ignored. Unlike search, it does not
-	// read all leases.
+	// hostname, if set, selects the leases with this host name. Case is ignored. Unlike the field search, this
+	// filter does not make the node read all leases.
 	Hostname string `protobuf:"bytes,9,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	// order_by, if set, sorts all selected leases by one field, and makes the response contain totals. The
 	// fields are address, status, name (reservation_name, or else hostname), hardware_address, subnet,
 	// circuit_id, last_time, end_time and booked_time. Append " desc" to reverse the order. Leases without a
-	// value come last in both orders. Each page takes one pass through the selected leases.
+	// value come last in both orders. With order_by, the node reads all selected leases again for each page.
 	OrderBy       string `protobuf:"bytes,20,opt,name=order_by,json=orderBy,proto3" json:"order_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1727,15 +1728,15 @@ type ListLeaseHistoryRequest struct {
 	// page_token is the next_page_token of the previous page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Exactly one of address and client must be set. The history of an address includes the events of a
-	// delegated prefix that contains the address. client has the same meaning as in ListLeasesRequest. It may
-	// also be a text for which FindDevices finds exactly one device.
+	// delegated prefix that contains the address. client has the same meaning as in ListLeasesRequest. client
+	// may also be any search text for which FindDevices finds exactly one device.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
 	Client  string `protobuf:"bytes,4,opt,name=client,proto3" json:"client,omitempty"`
 	// since and until, if set, limit the time range of the events.
 	Since *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
 	Until *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
-	// at, if set, requests the holdings at that time instead of events. It cannot be combined with since, until
-	// or page_token.
+	// at, if set, asks which client had which address at that time. The response then contains the field
+	// holdings instead of events. The field at cannot be combined with since, until or page_token.
 	At            *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2046,9 +2047,11 @@ type DeleteLeaseRequest struct {
 	Force          bool   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	ValidateOnly   bool   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	ExpectedClient string `protobuf:"bytes,4,opt,name=expected_client,json=expectedClient,proto3" json:"expected_client,omitempty"`
-	// without_nodes names members that are not responding, so that force does not need them. Such a member may
-	// still grant the address to the old device, so the caller states that this device stays off until its booking
-	// ends. The field needs the role admin, and is refused in subnets with without-quorum.
+	// without_nodes names members that are not responding. A deletion with force normally needs a confirmation
+	// from every member, but skips the members in this list. A skipped member does not learn of the deletion,
+	// and may still grant the address to the old device. So by setting this field, the caller states that the
+	// old device stays off until its booking ends. The field needs the administrator role, and is refused in
+	// subnets that have the setting without-quorum.
 	WithoutNodes  []string `protobuf:"bytes,5,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -53,18 +53,19 @@ type LeaseServiceClient interface {
 	// WatchLeases streams changes to leases until the caller ends the call. The response headers are sent as
 	// soon as the watch has started. Several changes to one lease in quick succession are sent as one change.
 	WatchLeases(ctx context.Context, in *WatchLeasesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchLeasesResponse], error)
-	// ReleaseLease has the same effect as a DHCPRELEASE from the client: the status changes, but the booking
-	// remains. With early-reuse, another client can get the address anyway.
+	// ReleaseLease has the same effect as a DHCPRELEASE from the client: the status of the lease changes, but
+	// the address stays booked (kept) for the client. With the setting early-reuse, another client can get the
+	// address before that booking ends.
 	ReleaseLease(ctx context.Context, in *ReleaseLeaseRequest, opts ...grpc.CallOption) (*ReleaseLeaseResponse, error)
 	// DeleteLease deletes a lease. Unless force is set, the call returns FAILED_PRECONDITION while the address
 	// is booked, in its grace period or in quarantine.
 	DeleteLease(ctx context.Context, in *DeleteLeaseRequest, opts ...grpc.CallOption) (*DeleteLeaseResponse, error)
 	// QuarantineLease takes an address out of service, as if a client had found it in use. No client gets the
-	// address until the quarantine ends. The call returns FAILED_PRECONDITION while the address is still booked
-	// for a client that is no longer bound. An IPv6 address can be quarantined only if it is bound, and a
-	// delegated prefix cannot be quarantined.
+	// address until the quarantine ends. The call returns FAILED_PRECONDITION if the lease is no longer bound
+	// but the address is still booked (kept) for its client. An IPv6 address can be quarantined only if it is
+	// bound, and a delegated prefix cannot be quarantined.
 	QuarantineLease(ctx context.Context, in *QuarantineLeaseRequest, opts ...grpc.CallOption) (*QuarantineLeaseResponse, error)
-	// ClearDeclined ends the quarantine of one declined address, or of all of them.
+	// ClearDeclined ends the quarantine of one declined address, or of all declined addresses.
 	ClearDeclined(ctx context.Context, in *ClearDeclinedRequest, opts ...grpc.CallOption) (*ClearDeclinedResponse, error)
 	// RenewLeases asks clients to renew their leases now (RFC 3203), so that they get a changed configuration.
 	// The call streams the result for each client. To stop, cancel the call.
@@ -219,18 +220,19 @@ type LeaseServiceServer interface {
 	// WatchLeases streams changes to leases until the caller ends the call. The response headers are sent as
 	// soon as the watch has started. Several changes to one lease in quick succession are sent as one change.
 	WatchLeases(*WatchLeasesRequest, grpc.ServerStreamingServer[WatchLeasesResponse]) error
-	// ReleaseLease has the same effect as a DHCPRELEASE from the client: the status changes, but the booking
-	// remains. With early-reuse, another client can get the address anyway.
+	// ReleaseLease has the same effect as a DHCPRELEASE from the client: the status of the lease changes, but
+	// the address stays booked (kept) for the client. With the setting early-reuse, another client can get the
+	// address before that booking ends.
 	ReleaseLease(context.Context, *ReleaseLeaseRequest) (*ReleaseLeaseResponse, error)
 	// DeleteLease deletes a lease. Unless force is set, the call returns FAILED_PRECONDITION while the address
 	// is booked, in its grace period or in quarantine.
 	DeleteLease(context.Context, *DeleteLeaseRequest) (*DeleteLeaseResponse, error)
 	// QuarantineLease takes an address out of service, as if a client had found it in use. No client gets the
-	// address until the quarantine ends. The call returns FAILED_PRECONDITION while the address is still booked
-	// for a client that is no longer bound. An IPv6 address can be quarantined only if it is bound, and a
-	// delegated prefix cannot be quarantined.
+	// address until the quarantine ends. The call returns FAILED_PRECONDITION if the lease is no longer bound
+	// but the address is still booked (kept) for its client. An IPv6 address can be quarantined only if it is
+	// bound, and a delegated prefix cannot be quarantined.
 	QuarantineLease(context.Context, *QuarantineLeaseRequest) (*QuarantineLeaseResponse, error)
-	// ClearDeclined ends the quarantine of one declined address, or of all of them.
+	// ClearDeclined ends the quarantine of one declined address, or of all declined addresses.
 	ClearDeclined(context.Context, *ClearDeclinedRequest) (*ClearDeclinedResponse, error)
 	// RenewLeases asks clients to renew their leases now (RFC 3203), so that they get a changed configuration.
 	// The call streams the result for each client. To stop, cancel the call.

@@ -610,11 +610,12 @@ type ListReservationsRequest struct {
 	// search, if set, must occur in the address, an identifier, the hostname, the name, the note or a label.
 	Search string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
 	Stale  bool   `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
-	// address, if set, selects the reservations of this address. Unlike search, it does not read all records.
-	// The same holds for identifier and hostname.
+	// address, if set, selects the reservations of this address. Unlike the field search, the filters address,
+	// identifier and hostname do not make the node read all records.
 	Address string `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"`
-	// identifier, if set, is pairs of hex digits. It selects the reservations that list these octets as a
-	// hardware address, a client ID or a DUID, or as a circuit ID without a remote ID or relay ID.
+	// identifier, if set, contains octets as pairs of hex digits. It selects the reservations that list these
+	// octets as a hardware address, a client ID, a DUID or a circuit ID. A circuit ID matches only if the
+	// reservation has neither a remote ID nor a relay ID.
 	Identifier string `protobuf:"bytes,7,opt,name=identifier,proto3" json:"identifier,omitempty"`
 	// hostname, if set, selects the reservations with this host name. Case and domain are ignored.
 	Hostname      string `protobuf:"bytes,8,opt,name=hostname,proto3" json:"hostname,omitempty"`
@@ -777,20 +778,25 @@ type CreateReservationRequest struct {
 	Comment          string  `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,4,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// choose_address lets the cluster choose a free address from the subnet's pools. This works only for
-	// records. The response contains the chosen address or, with validate_only, the address that would be
-	// chosen now.
+	// records. The response contains the chosen address. With validate_only, it contains the address that the
+	// cluster would choose at this moment.
 	ChooseAddress bool `protobuf:"varint,5,opt,name=choose_address,json=chooseAddress,proto3" json:"choose_address,omitempty"`
-	// settings, if set, is a value of Reservation.settings, and replaces the options of reservation. It needs
-	// feature level 7, and an account that is not restricted to subnets. No table or source can take such a record.
+	// settings, if set, is a value that the caller has read from Reservation.settings. It replaces the options
+	// in the field reservation. The field needs feature level 7, and an account that is not restricted to
+	// subnets. If a record has such settings, no imported table changes it, and no inventory source can become
+	// its owner.
 	Settings string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
-	// old_device_gone states that the device for which the address is still booked no longer uses it: the device
-	// is off or was reinstalled. If the device has no IPv6 address, it is enough that it has taken its new IPv4
-	// address. Its lease is then deleted as by force in DeleteLeaseRequest, which needs the same rights and
-	// members. These are checked before anything is changed. If the deletion fails nevertheless, the error says
-	// how to finish. If the statement may be about another device than the holder, the lease stays, and a warning
-	// names the holder. A reserved prefix is freed like an address.
+	// old_device_gone is for an address that is still booked (kept) for an old device. By setting the field,
+	// the caller declares that the old device no longer uses the address, because the device is off or was
+	// reinstalled. If the old device has no IPv6 address, it is enough that the device has moved to its new
+	// IPv4 address. The call then deletes the lease of the old device, like DeleteLease with force. So the
+	// caller needs the same rights as for that call, and the same members must respond. Both conditions are
+	// checked before anything is changed. If the deletion fails nevertheless, the error says how to finish it.
+	// If the caller may mean a different device from the one that holds the lease, the lease is not deleted,
+	// and a warning names its holder. A reserved prefix is freed like an address.
 	OldDeviceGone bool `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
-	// without_nodes is as in DeleteLeaseRequest. It needs old_device_gone.
+	// without_nodes has the same meaning as in DeleteLeaseRequest. It is allowed only together with
+	// old_device_gone.
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -967,9 +973,9 @@ func (x *CreateReservationResponse) GetFreed() *FreedAddresses {
 
 type UpdateReservationRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// key identifies the reservation to change: its address or delegated prefix, a hardware address, id:
-	// followed by a client ID in hex, or duid:, circuit-id:, remote-id:, relay-id: or class: followed by a
-	// value.
+	// key identifies the reservation to change. The key can be the reservation's address, its delegated prefix
+	// or a hardware address. It can also be "id:" followed by a client ID in hex. The other forms are "duid:",
+	// "circuit-id:", "remote-id:", "relay-id:" and "class:", each followed by a value.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// subnet is a prefix or the word global. It is needed only if the key matches reservations in several
 	// subnets.
@@ -981,25 +987,31 @@ type UpdateReservationRequest struct {
 	// allowed. From feature level 7, these fields move a record without name, note and labels to the file.
 	// An address in another subnet moves the reservation there, which needs rights in both subnets.
 	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
-	// expected_revision, if set, must be the current revision of the configuration, and a record must not have
-	// been changed since that revision was written. Otherwise the call returns FAILED_PRECONDITION: read the
-	// reservation and the revision again. For a record, reservation.record_revision is the better guard,
-	// because it creates no revision of the configuration. Over REST, record_revision can be in the body or in
-	// the URL.
+	// expected_revision, if set, must be the current revision of the configuration. If the reservation is a
+	// record (stored outside the configuration file), the record must also be unchanged since that revision was
+	// written. If either check fails, the call returns FAILED_PRECONDITION, and you must read the reservation
+	// and the revision again. To guard a record against concurrent changes, prefer reservation.record_revision,
+	// because a call with that field creates no revision of the configuration. Over REST, record_revision can
+	// be in the body or in the URL.
 	ExpectedRevision *uint64 `protobuf:"varint,5,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
-	// comment is stored with the new revision. For a record, it is stored in the audit trail.
+	// comment is stored with the new revision of the configuration. If the reservation is stored outside the
+	// configuration file, the comment is stored in the audit trail.
 	Comment      string `protobuf:"bytes,6,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly bool   `protobuf:"varint,7,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// settings, if set, replaces all settings, as in CreateReservationRequest.
 	Settings string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	// old_device_gone and without_nodes are as in CreateReservationRequest. With old_device_gone, update_mask
-	// may be empty. The call then only frees the address, even if a source owns the record. If key is that
-	// address or prefix, the statement covers any holder. With a new card, it covers only the old card.
+	// may be empty. The call then changes no field and only frees the reserved address, which is allowed even
+	// if an inventory source owns the reservation. If key is the reserved address or prefix, such a call
+	// deletes the lease no matter which device holds it. If a call replaces the reservation's hardware address,
+	// it deletes the lease only if the old hardware address holds it.
 	OldDeviceGone bool     `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
-	// both_families applies a change of hardware, and old_device_gone, also to the device's reservation in the
-	// other IP version. That address is freed if the same old card holds it. It is also freed if it is the only
-	// blocked address, key is not an address, and update_mask is empty.
+	// both_families, if true, extends the call to the device's reservation in the other IP version. A change of
+	// the field hardware then applies to both reservations, and so does old_device_gone. With old_device_gone,
+	// the address of the second reservation is freed in two cases. In the first case, the same old network card
+	// holds both addresses. In the second case, only the second address is blocked by a lease, key is not an
+	// address, and update_mask is empty.
 	BothFamilies  bool `protobuf:"varint,202,opt,name=both_families,json=bothFamilies,proto3" json:"both_families,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -37,24 +37,28 @@ const (
 // Comments, order and quotes are kept wherever the layout of the text allows. Each such edit creates a new
 // revision of the configuration.
 type ReservationServiceClient interface {
-	// ListReservations returns the reservations in the configuration file, sorted by subnet and address,
-	// followed by the records, sorted by address.
+	// ListReservations first returns the reservations in the configuration file, sorted by subnet and address.
+	// Then it returns the records (the reservations that are stored outside that file), sorted by address.
 	ListReservations(ctx context.Context, in *ListReservationsRequest, opts ...grpc.CallOption) (*ListReservationsResponse, error)
-	// CreateReservation normally creates a record. The call writes to the configuration file instead if the
-	// reservation uses something that records do not support (a class, a prefix, rarp, several places, the
-	// subnet global), or if the request has an expected revision. It also writes to the file if the request
-	// sets none of address, hostname and choose_address. A reservation in the file gets the key keep, which needs
+	// CreateReservation normally creates a record, which is a reservation that is stored outside the
+	// configuration file. In three cases, the call writes the reservation to the configuration file instead.
+	// First, the reservation uses something that records do not support: a class, a prefix, rarp, several
+	// places (switch ports), or the subnet "global". Second, the request sets expected_revision. Third, the
+	// request sets none of the fields address, hostname and choose_address. A reservation that is written to
+	// the file gets the key keep, so that it stays when somebody applies a file that lacks it. That key needs
 	// feature level 7.
 	CreateReservation(ctx context.Context, in *CreateReservationRequest, opts ...grpc.CallOption) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(ctx context.Context, in *UpdateReservationRequest, opts ...grpc.CallOption) (*UpdateReservationResponse, error)
 	DeleteReservation(ctx context.Context, in *DeleteReservationRequest, opts ...grpc.CallOption) (*DeleteReservationResponse, error)
-	// ChangeReservations creates, changes and deletes up to 20,000 records atomically.
+	// ChangeReservations creates, changes and deletes up to 20,000 records atomically. Records are the
+	// reservations that are stored outside the configuration file.
 	ChangeReservations(ctx context.Context, in *ChangeReservationsRequest, opts ...grpc.CallOption) (*ChangeReservationsResponse, error)
-	// ImportReservations creates records from the rows of a table, such as a spreadsheet of devices or an
-	// export from another server. If a record exists for a row's device or, failing that, for the row's
-	// address, the row updates that record. Fields without a column keep their values. The records are changed
-	// in atomic batches of up to 20,000.
+	// ImportReservations creates records (reservations outside the configuration file) from the rows of a
+	// table, such as a spreadsheet of devices or an export from another server. If a record exists for a row's
+	// device, the row updates that record. Otherwise, if a record exists for the row's address, the row updates
+	// that record. Fields for which the table has no column keep their values. The records are changed in
+	// atomic batches of up to 20,000.
 	ImportReservations(ctx context.Context, in *ImportReservationsRequest, opts ...grpc.CallOption) (*ImportReservationsResponse, error)
 }
 
@@ -136,24 +140,28 @@ func (c *reservationServiceClient) ImportReservations(ctx context.Context, in *I
 // Comments, order and quotes are kept wherever the layout of the text allows. Each such edit creates a new
 // revision of the configuration.
 type ReservationServiceServer interface {
-	// ListReservations returns the reservations in the configuration file, sorted by subnet and address,
-	// followed by the records, sorted by address.
+	// ListReservations first returns the reservations in the configuration file, sorted by subnet and address.
+	// Then it returns the records (the reservations that are stored outside that file), sorted by address.
 	ListReservations(context.Context, *ListReservationsRequest) (*ListReservationsResponse, error)
-	// CreateReservation normally creates a record. The call writes to the configuration file instead if the
-	// reservation uses something that records do not support (a class, a prefix, rarp, several places, the
-	// subnet global), or if the request has an expected revision. It also writes to the file if the request
-	// sets none of address, hostname and choose_address. A reservation in the file gets the key keep, which needs
+	// CreateReservation normally creates a record, which is a reservation that is stored outside the
+	// configuration file. In three cases, the call writes the reservation to the configuration file instead.
+	// First, the reservation uses something that records do not support: a class, a prefix, rarp, several
+	// places (switch ports), or the subnet "global". Second, the request sets expected_revision. Third, the
+	// request sets none of the fields address, hostname and choose_address. A reservation that is written to
+	// the file gets the key keep, so that it stays when somebody applies a file that lacks it. That key needs
 	// feature level 7.
 	CreateReservation(context.Context, *CreateReservationRequest) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(context.Context, *UpdateReservationRequest) (*UpdateReservationResponse, error)
 	DeleteReservation(context.Context, *DeleteReservationRequest) (*DeleteReservationResponse, error)
-	// ChangeReservations creates, changes and deletes up to 20,000 records atomically.
+	// ChangeReservations creates, changes and deletes up to 20,000 records atomically. Records are the
+	// reservations that are stored outside the configuration file.
 	ChangeReservations(context.Context, *ChangeReservationsRequest) (*ChangeReservationsResponse, error)
-	// ImportReservations creates records from the rows of a table, such as a spreadsheet of devices or an
-	// export from another server. If a record exists for a row's device or, failing that, for the row's
-	// address, the row updates that record. Fields without a column keep their values. The records are changed
-	// in atomic batches of up to 20,000.
+	// ImportReservations creates records (reservations outside the configuration file) from the rows of a
+	// table, such as a spreadsheet of devices or an export from another server. If a record exists for a row's
+	// device, the row updates that record. Otherwise, if a record exists for the row's address, the row updates
+	// that record. Fields for which the table has no column keep their values. The records are changed in
+	// atomic batches of up to 20,000.
 	ImportReservations(context.Context, *ImportReservationsRequest) (*ImportReservationsResponse, error)
 	mustEmbedUnimplementedReservationServiceServer()
 }

@@ -23,7 +23,8 @@ const (
 
 type SuggestRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// search is a text as in FindDevicesRequest, or a part of the name or prefix of a subnet.
+	// search is any text that FindDevicesRequest.search accepts. It can also be a part of a subnet's name or of
+	// a subnet's prefix.
 	Search        string `protobuf:"bytes,1,opt,name=search,proto3" json:"search,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -178,7 +178,7 @@ func (x *Source) GetWaitingDevices() []string {
 type ListSourcesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Stale bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
-	// name selects the source for which waiting_devices is set.
+	// name, if set, names one source. The response fills in the field waiting_devices only for that source.
 	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -276,7 +276,7 @@ type SyncSourceRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Name         string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	ValidateOnly bool                   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// accept is as in ImportReservationsRequest. It requires the role editor.
+	// accept has the same meaning as in ImportReservationsRequest. Setting it requires the editor role.
 	Accept        string `protobuf:"bytes,3,opt,name=accept,proto3" json:"accept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -31,21 +31,23 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// SourceService controls the inventories that own reservations (reservation-sources in the configuration).
-// A job delivers its table with ReservationService.ImportReservations. The service also receives the
-// results of dhcpctl sync, which follows the files of a provisioning system.
+// SourceService controls the inventories that own reservations (reservation-sources in the configuration). To
+// deliver an inventory's table of devices, a job of yours calls ReservationService.ImportReservations. The
+// service also receives the results of dhcpctl sync, which follows the files of a provisioning system.
 type SourceServiceClient interface {
-	// ListSources returns the sources with the outcome of their last tables.
+	// ListSources returns the inventory sources. For each source, it reports the outcome of importing the last
+	// table of devices that the source delivered.
 	ListSources(ctx context.Context, in *ListSourcesRequest, opts ...grpc.CallOption) (*ListSourcesResponse, error)
 	// SyncSource makes the called node read the URL of a source now, and apply the table. Over REST, the body
 	// of the request is ignored, so a webhook of the inventory can make this call.
 	SyncSource(ctx context.Context, in *SyncSourceRequest, opts ...grpc.CallOption) (*SyncSourceResponse, error)
-	// PauseSource pauses or resumes a source. A paused source changes nothing, and others may change its
-	// reservations. After the pause, the next table replaces those changes. Resuming also lets the nodes read
-	// again after a table that one of them did not finish.
+	// PauseSource pauses or resumes a source. While a source is paused, it changes no reservations, and users
+	// may change the reservations that it owns. After the pause, the next table from the source overwrites the
+	// users' changes. If a node crashes while it applies a large table, the nodes stop reading large tables
+	// from that source. Resuming the source also lifts that restriction.
 	PauseSource(ctx context.Context, in *PauseSourceRequest, opts ...grpc.CallOption) (*PauseSourceResponse, error)
-	// PutSourceKey sets or deletes the credentials for the URL of a source. They apply only while the URL has
-	// its present scheme, host and port.
+	// PutSourceKey sets or deletes the credentials for the URL of a source. The credentials are used only as
+	// long as the URL has the same scheme, host and port as at the time of this call.
 	PutSourceKey(ctx context.Context, in *PutSourceKeyRequest, opts ...grpc.CallOption) (*PutSourceKeyResponse, error)
 	// ReportSync stores the result of a run of dhcpctl sync, for the alarm sync_stale. It needs feature level
 	// 11, and leaves no audit record.
@@ -126,21 +128,23 @@ func (c *sourceServiceClient) ForgetSync(ctx context.Context, in *ForgetSyncRequ
 // All implementations must embed UnimplementedSourceServiceServer
 // for forward compatibility.
 //
-// SourceService controls the inventories that own reservations (reservation-sources in the configuration).
-// A job delivers its table with ReservationService.ImportReservations. The service also receives the
-// results of dhcpctl sync, which follows the files of a provisioning system.
+// SourceService controls the inventories that own reservations (reservation-sources in the configuration). To
+// deliver an inventory's table of devices, a job of yours calls ReservationService.ImportReservations. The
+// service also receives the results of dhcpctl sync, which follows the files of a provisioning system.
 type SourceServiceServer interface {
-	// ListSources returns the sources with the outcome of their last tables.
+	// ListSources returns the inventory sources. For each source, it reports the outcome of importing the last
+	// table of devices that the source delivered.
 	ListSources(context.Context, *ListSourcesRequest) (*ListSourcesResponse, error)
 	// SyncSource makes the called node read the URL of a source now, and apply the table. Over REST, the body
 	// of the request is ignored, so a webhook of the inventory can make this call.
 	SyncSource(context.Context, *SyncSourceRequest) (*SyncSourceResponse, error)
-	// PauseSource pauses or resumes a source. A paused source changes nothing, and others may change its
-	// reservations. After the pause, the next table replaces those changes. Resuming also lets the nodes read
-	// again after a table that one of them did not finish.
+	// PauseSource pauses or resumes a source. While a source is paused, it changes no reservations, and users
+	// may change the reservations that it owns. After the pause, the next table from the source overwrites the
+	// users' changes. If a node crashes while it applies a large table, the nodes stop reading large tables
+	// from that source. Resuming the source also lifts that restriction.
 	PauseSource(context.Context, *PauseSourceRequest) (*PauseSourceResponse, error)
-	// PutSourceKey sets or deletes the credentials for the URL of a source. They apply only while the URL has
-	// its present scheme, host and port.
+	// PutSourceKey sets or deletes the credentials for the URL of a source. The credentials are used only as
+	// long as the URL has the same scheme, host and port as at the time of this call.
 	PutSourceKey(context.Context, *PutSourceKeyRequest) (*PutSourceKeyResponse, error)
 	// ReportSync stores the result of a run of dhcpctl sync, for the alarm sync_stale. It needs feature level
 	// 11, and leaves no audit record.

@@ -1273,7 +1273,9 @@ type ListSubnetsRequest struct {
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Stale     bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
-	// lease_advice requests the field lease_advice of each subnet, for which the node must read leases.
+	// lease_advice, if true, fills in the field lease_advice of each subnet in the response. That field says
+	// what to configure if clients have longer leases than the default. To find such clients, the node must
+	// read leases, so the call takes longer.
 	LeaseAdvice   bool `protobuf:"varint,4,opt,name=lease_advice,json=leaseAdvice,proto3" json:"lease_advice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2208,11 +2210,13 @@ func (x *DraftOptionsResponse) GetRevision() uint64 {
 
 type ListOptionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// prefix selects the IP version. If the subnet is configured, the response contains its values.
+	// prefix is the prefix of a subnet, and selects whether DHCPv4 or DHCPv6 options are listed. If a subnet
+	// with this prefix is configured, the response contains the option values of that subnet.
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// pool, if set, is the range of a pool in the subnet. The response then contains the pool's values.
 	Pool string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
-	// global requests the values at the top of the configuration. prefix then only selects the IP version.
+	// global, if true, returns the option values that are set at the top level of the configuration. The field
+	// prefix then only selects the IP version.
 	Global        bool `protobuf:"varint,3,opt,name=global,proto3" json:"global,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

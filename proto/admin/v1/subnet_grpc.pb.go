@@ -34,8 +34,8 @@ const (
 //
 // SubnetService shows the configured subnets and their usage. Use ConfigService to change the subnets.
 //
-// The requests of all services accept the name of a subnet instead of its prefix. If no subnet or several
-// subnets have that name, the call fails with INVALID_ARGUMENT and lists the candidates.
+// The requests of all services accept the name of a subnet instead of its prefix. If the name does not belong
+// to exactly one subnet, the call fails with INVALID_ARGUMENT and lists the candidates.
 type SubnetServiceClient interface {
 	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(ctx context.Context, in *ListSubnetsRequest, opts ...grpc.CallOption) (*ListSubnetsResponse, error)
@@ -45,7 +45,8 @@ type SubnetServiceClient interface {
 	// at most one week.
 	GetSubnetUsage(ctx context.Context, in *GetSubnetUsageRequest, opts ...grpc.CallOption) (*GetSubnetUsageResponse, error)
 	// DraftSubnet returns the text of the current configuration with a subnet added, changed or deleted.
-	// Nothing changes until ApplyConfig applies the text. INVALID_ARGUMENT lists the problems of each field.
+	// Nothing changes until ApplyConfig applies the text. If the request is invalid, the error INVALID_ARGUMENT
+	// lists the problems of each field.
 	DraftSubnet(ctx context.Context, in *DraftSubnetRequest, opts ...grpc.CallOption) (*DraftSubnetResponse, error)
 	// DraftPool returns the text of the current configuration with a pool added, changed or deleted. The call
 	// works like DraftSubnet.
@@ -53,8 +54,9 @@ type SubnetServiceClient interface {
 	// DraftOptions returns the text of the current configuration with changed global options. The call works
 	// like DraftSubnet.
 	DraftOptions(ctx context.Context, in *DraftOptionsRequest, opts ...grpc.CallOption) (*DraftOptionsResponse, error)
-	// ListOptions returns the DHCP options that a subnet or a pool can set, sorted by code, with the values
-	// that it sets itself. The list includes the options that the configuration defines.
+	// ListOptions returns the DHCP options that a subnet or a pool can set, sorted by code. If the subnet or
+	// pool sets an option itself, the entry contains the value. The list includes the options that the
+	// configuration defines.
 	ListOptions(ctx context.Context, in *ListOptionsRequest, opts ...grpc.CallOption) (*ListOptionsResponse, error)
 }
 
@@ -142,8 +144,8 @@ func (c *subnetServiceClient) ListOptions(ctx context.Context, in *ListOptionsRe
 //
 // SubnetService shows the configured subnets and their usage. Use ConfigService to change the subnets.
 //
-// The requests of all services accept the name of a subnet instead of its prefix. If no subnet or several
-// subnets have that name, the call fails with INVALID_ARGUMENT and lists the candidates.
+// The requests of all services accept the name of a subnet instead of its prefix. If the name does not belong
+// to exactly one subnet, the call fails with INVALID_ARGUMENT and lists the candidates.
 type SubnetServiceServer interface {
 	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(context.Context, *ListSubnetsRequest) (*ListSubnetsResponse, error)
@@ -153,7 +155,8 @@ type SubnetServiceServer interface {
 	// at most one week.
 	GetSubnetUsage(context.Context, *GetSubnetUsageRequest) (*GetSubnetUsageResponse, error)
 	// DraftSubnet returns the text of the current configuration with a subnet added, changed or deleted.
-	// Nothing changes until ApplyConfig applies the text. INVALID_ARGUMENT lists the problems of each field.
+	// Nothing changes until ApplyConfig applies the text. If the request is invalid, the error INVALID_ARGUMENT
+	// lists the problems of each field.
 	DraftSubnet(context.Context, *DraftSubnetRequest) (*DraftSubnetResponse, error)
 	// DraftPool returns the text of the current configuration with a pool added, changed or deleted. The call
 	// works like DraftSubnet.
@@ -161,8 +164,9 @@ type SubnetServiceServer interface {
 	// DraftOptions returns the text of the current configuration with changed global options. The call works
 	// like DraftSubnet.
 	DraftOptions(context.Context, *DraftOptionsRequest) (*DraftOptionsResponse, error)
-	// ListOptions returns the DHCP options that a subnet or a pool can set, sorted by code, with the values
-	// that it sets itself. The list includes the options that the configuration defines.
+	// ListOptions returns the DHCP options that a subnet or a pool can set, sorted by code. If the subnet or
+	// pool sets an option itself, the entry contains the value. The list includes the options that the
+	// configuration defines.
 	ListOptions(context.Context, *ListOptionsRequest) (*ListOptionsResponse, error)
 	mustEmbedUnimplementedSubnetServiceServer()
 }
