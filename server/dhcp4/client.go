@@ -173,10 +173,11 @@ func (q *Query) Hardware() []byte {
 // keys returns every Key by which a reservation could match the client.
 func (q *Query) keys(k lease.Key) []lease.Key {
 	hw := q.Hardware()
-	if q.HType == 0 || len(hw) == 0 || lease.HardwareKey(q.HType, hw) == k {
+	card := lease.HardwareKey(q.HType, hw)
+	if q.HType == 0 || len(hw) == 0 || card == k {
 		return []lease.Key{k}
 	}
-	return []lease.Key{k, lease.HardwareKey(q.HType, hw)}
+	return []lease.Key{k, card}
 }
 
 // addr returns the address in option code; one of a wrong length is ignored (V4-016).

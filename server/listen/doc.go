@@ -108,8 +108,8 @@
 //     other unresolved hops then fail with the reason send_buffer, while resolved hops are not affected. Such
 //     a node also reports a gateway as dead until it has traffic for the gateway, or the gateway asks for the
 //     node's hardware address.
-//   - Only 200 checks per second follow a reply, so a busy node can miss the first lost replies to a
-//     destination.
+//   - Only 200 checks per second follow a reply, and beyond 1,000 replies per second an empty send buffer is
+//     measured only now and then. So a busy node can miss the first lost replies to a destination.
 //   - With multipath routes, the node may check another path than the reply takes. A dead path raises an
 //     alarm for each relay agent that uses it.
 //   - ICMP errors are ignored, because anybody can forge them. Replies that a router drops appear as offers

@@ -29,6 +29,9 @@ const (
 	hopWait, briefHopWait = 250 * time.Millisecond, 15 * time.Millisecond
 	// checksPerSecond limits the lookups of next hops that find nothing wrong.
 	checksPerSecond = 200
+	// While a socket's buffer is empty, it is measured after each of the first measuredPerSecond replies of a
+	// second, and then after one reply in measuredEvery. So few replies cannot reach crowdedFrom.
+	measuredPerSecond, measuredEvery = 1000, 16
 	// failedMax is the maximum number of remembered destinations whose next hop did not answer.
 	failedMax = 4096
 )
@@ -136,10 +139,15 @@ func (l *Listener) sendRouted(ctx context.Context, out *sendSocket, way routes.W
 			return err
 		}
 	}
-	control, unsent := way.Control(), 0
+	control := way.Control()
+	unsent := 0
+	measures := checked || out.gauge.isDue(time.Now())
 	err = out.send(ctx, func(fd int) error {
 		err := sendMessage(fd, payload, control, to)
-		unsent = unsentOf(fd)
+		if measures {
+			unsent = unsentOf(fd)
+			out.gauge.note(unsent)
+		}
 		return err
 	})
 	if crowded := unsent >= crowdedFrom; crowded != out.crowded.Load() {
@@ -165,6 +173,25 @@ func (l *Listener) sendRouted(ctx context.Context, out *sendSocket, way routes.W
 	}
 	return l.hops.note(way.To, l.checkHop(ctx, hop))
 }
+
+// sendGauge decides after which replies a socket's unsent bytes are measured, because that costs a system
+// call. The zero sendGauge is ready for use.
+type sendGauge struct {
+	second  atomic.Int64 // in which replies are counted
+	replies atomic.Int64
+	waiting atomic.Bool // the last measurement found unsent bytes
+}
+
+// isDue counts a reply, and reports whether the socket must be measured after it.
+func (g *sendGauge) isDue(now time.Time) bool {
+	if g.second.Swap(now.Unix()) != now.Unix() {
+		g.replies.Store(0)
+	}
+	n := g.replies.Add(1)
+	return n <= measuredPerSecond || n%measuredEvery == 0 || g.waiting.Load()
+}
+
+func (g *sendGauge) note(unsent int) { g.waiting.Store(unsent > 0) }
 
 // nextHop is the next hop of a reply, with its state at the time of the lookup.
 type nextHop struct {

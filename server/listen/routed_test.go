@@ -410,3 +410,30 @@ func BenchmarkReply(b *testing.B) {
 		})
 	}
 }
+
+func TestSendGauge_SkipsOnlyAnEmptyBufferOfABusyNode(t *testing.T) {
+	var g sendGauge
+	measured := func(now time.Time, replies int) (n int) {
+		for range replies {
+			if g.isDue(now) {
+				n++
+			}
+		}
+		return n
+	}
+	now := time.Unix(1_800_000_000, 0)
+	if n := measured(now, measuredPerSecond); n != measuredPerSecond {
+		t.Errorf("%d of the first %d replies were measured, want all", n, measuredPerSecond)
+	}
+	if n := measured(now, 10*measuredEvery); n != 10 {
+		t.Errorf("%d further replies were measured, want 10", n)
+	}
+	g.note(1)
+	if n := measured(now, 100); n != 100 {
+		t.Errorf("with unsent bytes, %d of 100 replies were measured, want all", n)
+	}
+	g.note(0)
+	if n := measured(now.Add(time.Second), 100); n != 100 {
+		t.Errorf("in the next second, %d of 100 replies were measured, want all", n)
+	}
+}

@@ -39,7 +39,8 @@ type sendSocket struct {
 	conn    syscall.RawConn
 	turn    chan struct{} // capacity 1; held by the sender that waits on the socket
 	crowded atomic.Bool   // the last routed reply found at least crowdedFrom unsent bytes
-	udp     bool          // the socket is a request socket, so the kernel builds the UDP header
+	gauge   sendGauge
+	udp     bool // the socket is a request socket, so the kernel builds the UDP header
 }
 
 // newSendSocket wraps a non-blocking socket in a sendSocket.

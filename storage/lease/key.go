@@ -116,9 +116,7 @@ func ClientIDKey(id []byte) Key { return Key(kindClientID) + Key(id) }
 
 // HardwareKey returns the Key of a client without option 61.
 func HardwareKey(htype uint8, addr []byte) Key {
-	b := make([]byte, 0, 2+len(addr))
-	b = append(b, kindHardware, htype)
-	return Key(append(b, addr...))
+	return Key(string([]byte{kindHardware, htype}) + string(addr))
 }
 
 // On returns a Key that combines client k with a hardware address, to distinguish machines that send the same
