@@ -142,10 +142,6 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 	if l.store == nil {
 		return &peerv1.LastMessagesReply{}
 	}
-	if in.Page != nil {
-		found, next := l.store.Page(&lastseen.Query{Brief: in.GetBrief()}, in.GetPage(), lastMessagesPage)
-		return &peerv1.LastMessagesReply{Messages: lastseen.Encode(found, time.Now()), NextPage: &next}
-	}
 	q := lastseen.Query{Renewals: in.GetRenewals(), Words: in.GetWords(), SentNames: in.GetSentNames()}
 	q.Brief = in.GetBrief()
 	q.Address, _ = netip.AddrFromSlice(in.GetAddress())
@@ -159,6 +155,10 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 	}
 	for _, client := range in.GetClients() {
 		q.Clients = append(q.Clients, lease.Key(client))
+	}
+	if in.Page != nil {
+		found, next := l.store.Page(&q, in.GetPage(), lastMessagesPage)
+		return &peerv1.LastMessagesReply{Messages: lastseen.Encode(found, time.Now()), NextPage: &next}
 	}
 	found := l.store.Find(&q)
 	return &peerv1.LastMessagesReply{Messages: lastseen.Encode(found, time.Now())}

@@ -223,8 +223,6 @@ type deviceIndex struct {
 	signatures lease.Signatures          // of all identifiers
 	cards      int                       // the number of hardware addresses among the identifiers
 	more       bool
-
-	matchedRecords []reservation.Record // the records that the search text has matched
 }
 
 // add adds the identifiers to the device that already has one of them, or to a new device.
@@ -263,9 +261,6 @@ func (g *deviceIndex) addMatches(found matches) {
 		}
 	}
 	for _, r := range found.reservations {
-		if r.record != nil {
-			g.matchedRecords = append(g.matchedRecords, *r.record)
-		}
 		if r.holder == nil {
 			g.add(reservationIdentifiers(r.reservation))
 			continue

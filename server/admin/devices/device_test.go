@@ -120,6 +120,50 @@ func TestFindDevices_ListsItsRecords(t *testing.T) {
 	}
 }
 
+// A device without a lease has all records with one of its identifiers, and each record once.
+func TestFindDevices_RecordsOfOneDevice(t *testing.T) {
+	const guid, subnet = "00:02:c9:03:00:0a:0b:0c", "10.67.0.0/16"
+	port := []string{"text:ge-0/0/9"}
+	for name, tt := range map[string]struct {
+		records []*adminv1.Reservation
+		want    int // for each device
+	}{
+		"an InfiniBand port": {[]*adminv1.Reservation{
+			{Address: "10.67.0.201", ClientId: []string{"ff:00:00:00:00:00:02:00:00:02:c9:00:" + guid}},
+			{Address: "2001:db8:67::205", Hardware: []string{guid}, Name: "door"},
+		}, 2},
+		"a switch port": {[]*adminv1.Reservation{
+			{Address: "10.67.0.201", CircuitId: port, Name: "door"},
+			{Address: "2001:db8:67::205", CircuitId: port},
+		}, 2},
+		"two devices without addresses": {[]*adminv1.Reservation{
+			{Subnet: subnet, Hardware: []string{"02:67:00:00:02:01"}, Hostname: "door1"},
+			{Subnet: subnet, Hardware: []string{"02:67:00:00:02:02"}, Hostname: "door2"},
+		}, 1},
+	} {
+		c := admintest.Sample6(t)
+		conn := admintest.Connect(t, c)
+		for _, r := range tt.records {
+			_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(admintest.Deadline(t),
+				&adminv1.CreateReservationRequest{Reservation: r})
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+		}
+		admintest.ApplyAsColleague(t, c, strings.ReplaceAll(admintest.Source+admintest.Source6, subnet, "10.66.0.0/15"))
+		resp, err := adminv1.NewDeviceServiceClient(conn).FindDevices(admintest.Deadline(t),
+			&adminv1.FindDevicesRequest{Search: "door"})
+		if err != nil || len(resp.GetDevices()) == 0 {
+			t.Fatalf("%s: got %v, %v", name, resp, err)
+		}
+		for _, d := range resp.GetDevices() {
+			if got := d.GetReservations(); len(got) != tt.want {
+				t.Errorf("%s: got %v, want %d reservations", name, got, tt.want)
+			}
+		}
+	}
+}
+
 // The DHCPv6 lease names the card, whose IPv4 lease comes earlier in the table.
 func TestFindDevices_ByTheReservationOfItsDUID(t *testing.T) {
 	conn := admintest.Connect(t, admintest.Sample6(t))

@@ -111,12 +111,20 @@ func everyRecord(book *reservation.Book) iter.Seq[reservation.Record] {
 }
 
 // records yields, in address order, the records that may belong to the devices or reserve an address that
-// they have. No index finds the record of a delegated prefix, so all records may belong to a router.
+// they have. It yields all records if the indexes cannot find them: for a place, for a GUID, which client
+// identifiers contain in several forms, and for a delegated prefix.
 func (g *deviceIndex) records(book *reservation.Book) iter.Seq[reservation.Record] {
-	found := slices.Clone(g.matchedRecords)
+	if len(g.at) > 0 {
+		return everyRecord(book)
+	}
+	var found []reservation.Record
 	for _, d := range g.all {
 		for _, id := range d.identifiers {
-			found = append(found, book.Having(id.identity())...)
+			identity, indexed := id.identity()
+			if !indexed {
+				return everyRecord(book)
+			}
+			found = append(found, book.Having(identity)...)
 		}
 		for i := range d.has {
 			if d.has[i].Bits > 0 {
@@ -135,16 +143,16 @@ func (g *deviceIndex) records(book *reservation.Book) iter.Seq[reservation.Recor
 	}))
 }
 
-// identity returns the key under which a reservation.Book finds the records with m, or "" for a place.
-func (m deviceIdentifier) identity() string {
+// identity returns the key under which a reservation.Book finds all records with m, if there is such a key.
+func (m deviceIdentifier) identity() (_ string, indexed bool) {
 	switch m.kind {
 	case byHardware:
-		return reservation.CardIdentity([]byte(m.value))
+		return reservation.HardwareIdentity(m.value), !reservation.IsGUID([]byte(m.value))
 	case byDUID:
-		return reservation.DUIDIdentity(m.value)
+		return reservation.DUIDIdentity(m.value), true
 	case byClient:
-		return reservation.ClientIDIdentity(lease.Key(m.value).Identifier())
+		return reservation.ClientIDIdentity(lease.Key(m.value).Identifier()), true
 	case byPlace:
 	}
-	return ""
+	return "", false
 }

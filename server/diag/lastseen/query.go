@@ -22,7 +22,8 @@ const (
 // Query selects messages. If Holders is set, the messages are looked up. Otherwise all messages are searched
 // for those that match any other field.
 type Query struct {
-	// All selects every message, also the earlier messages. The other fields are then ignored.
+	// All also selects the earlier messages of clients. Hardware and Clients limit it to some senders, if one of
+	// them is set, but a node of release 1.1.0 ignores that limit.
 	All bool
 	// Brief omits the payload of a message that says no more than its lease. It makes All omit the earlier
 	// messages, and makes Renewals include the messages that say more.
@@ -123,6 +124,9 @@ func (s *Store) Page(q *Query, position uint32, size int) (found []Message, next
 	for i, m := range s.from(first, lists...) {
 		if size <= 0 {
 			return found, uint32(i)
+		}
+		if len(q.Hardware)+len(q.Clients) > 0 && !q.is(search.Text{}, new(p.sender(m))) {
+			continue
 		}
 		kept := *m
 		leased := m.Leases[0].Time != 0 && m.Outcome != outcome.ServedAlone

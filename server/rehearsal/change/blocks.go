@@ -89,7 +89,10 @@ func (d Devices) reserves(r *config.Reservation) bool {
 func (d Devices) records(all *reservation.Book) iter.Seq[reservation.Record] {
 	found := map[uint64]reservation.Record{}
 	for id := range d { //lint:sorted the result is sorted below
-		identity := reservation.CardIdentity([]byte(id.Value))
+		if !id.IsDUID && reservation.IsGUID([]byte(id.Value)) { // Client identifiers contain it in several forms.
+			return all.All(0)
+		}
+		identity := reservation.HardwareIdentity(id.Value)
 		if id.IsDUID {
 			identity = reservation.DUIDIdentity(id.Value)
 		}
@@ -133,15 +136,15 @@ func (d Devices) leases(v storage.View) iter.Seq[lease.Lease] {
 	}
 }
 
-// searchedMax is the maximum number of devices in a search, whose results are limited.
+// searchedMax is the maximum number of devices in a query, because each message is compared with each device.
 const searchedMax = 50
 
 // Query returns a query that finds the remembered messages of the devices.
 func (d Devices) Query() *lastseen.Query {
-	if d == nil || len(d) > searchedMax {
-		return &lastseen.Query{All: true}
+	q := &lastseen.Query{All: true}
+	if len(d) > searchedMax {
+		return q
 	}
-	q := new(lastseen.Query)
 	for id := range d { //lint:sorted the order of the identifiers does not affect a search
 		if id.IsDUID {
 			q.Clients = append(q.Clients, lease.DUIDKey([]byte(id.Value)))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"port67/server/dhcp6/wire6"
+	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
@@ -114,6 +115,29 @@ func TestRehearse_ABlockedCardLosesTheLeasesOfItsDUID(t *testing.T) {
 	}
 	if !r.Devices.Has(lease.DUIDKey([]byte(duid)), "") {
 		t.Errorf("the devices of the result lack the DUID: %v", r.Devices)
+	}
+}
+
+// The query for the devices also finds their earlier messages, which may be about another lease.
+func TestRehearse_ABlockedLaptopLosesItsLeasesOnAllLinks(t *testing.T) {
+	s := newSite(t, "subnets:\n", "subnets:\n  - {prefix: 10.68.0.0/24, pools: [{range: 10.68.0.10-10.68.0.20}]}\n")
+	s.boot(1, "10.67.0.1")
+	s.boot(1, "10.68.0.1")
+	s.boot(2, "10.67.0.1")
+	o, old := s.options(), s.node.View().Config().Config
+	o.Config = withBlock(*old, 1, false)
+	o.Devices = AffectedDevices(old, o.Config)
+	all := len(s.seen.Find(&lastseen.Query{All: true}))
+	o.Messages = nil
+	for _, m := range s.seen.Find(o.Devices.Query()) {
+		o.Messages = append(o.Messages, Message{Message: &m})
+	}
+	r, err := Rehearse(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := lostAddresses(r); len(got) != 2 || len(o.Messages) >= all {
+		t.Errorf("lost %v with %d of %d messages, want two addresses with fewer messages", got, len(o.Messages), all)
 	}
 }
 
