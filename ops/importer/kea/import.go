@@ -348,22 +348,23 @@ type translator struct {
 
 // remarkLog collects the remarks about the nodes of all files.
 type remarkLog struct {
-	remarks []remark
-	order   map[*node]int // the position of each node in reading order
-	duids   [][]byte      // DHCPv6 server DUIDs, read from separate files
-	around  []string      // path prefixes before Dhcp4 and Dhcp6, which the report omits
+	remarks  []remark
+	numbered int      // the nodes that have got their position
+	duids    [][]byte // DHCPv6 server DUIDs, read from separate files
+	around   []string // path prefixes before Dhcp4 and Dhcp6, which the report omits
 }
 
 func newTranslator() *translator {
 	return &translator{
-		remarkLog: &remarkLog{order: make(map[*node]int)}, draft: &draft{},
+		remarkLog: &remarkLog{}, draft: &draft{},
 		out: &Imported{SubnetIDs: make(map[netip.Prefix]uint32)},
 	}
 }
 
 // number records the reading order of n and its descendants.
 func (t *translator) number(n *node) {
-	t.order[n] = len(t.order)
+	n.position = t.numbered
+	t.numbered++
 	for _, m := range n.members {
 		t.number(m.value)
 	}

@@ -49,6 +49,7 @@ type node struct {
 
 	file         string
 	line, column int
+	position     int // in the order of reading, across all files
 	parent       *node
 	element      string // for example subnet4[0].pools[1].pool
 	told         bool   // the report covers the node and all its descendants

@@ -173,7 +173,7 @@ func (t *translator) finish() {
 		t.count(root, gone, false)
 		updates[root.get("DhcpDdns")] = true
 	}
-	slices.SortStableFunc(t.remarks, func(a, b remark) int { return t.order[a.at] - t.order[b.at] })
+	slices.SortStableFunc(t.remarks, func(a, b remark) int { return a.at.position - b.at.position })
 	for _, r := range t.remarks {
 		if partOf(r.at, gone) {
 			continue

@@ -135,12 +135,14 @@ func (p *parser) word(rest string) {
 			return
 		}
 		p.token.text = string(octets)
-	case strings.Trim(strings.TrimPrefix(word, "-"), "0123456789") == "" && word != "-":
+	case word != "-" && !strings.ContainsFunc(strings.TrimPrefix(word, "-"), isNoDigit):
 		p.take('n', n)
 	default:
 		p.take('i', n)
 	}
 }
+
+func isNoDigit(r rune) bool { return r < '0' || r > '9' }
 
 func letter(c byte) bool {
 	return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z'

@@ -1,7 +1,7 @@
 package expression
 
 import (
-	"fmt"
+	"encoding/hex"
 	"strings"
 )
 
@@ -11,11 +11,13 @@ func ASCII(s string) bool { return !strings.ContainsFunc(s, func(r rune) bool { 
 // BytesLiteral formats s as a bytes literal, with \x… escapes for unprintable characters.
 func BytesLiteral(s string) string {
 	var b strings.Builder
+	b.Grow(4*len(s) + 3)
 	b.WriteString(`b"`)
 	for i := range len(s) {
 		writeOctet(&b, s[i])
 	}
-	return b.String() + `"`
+	b.WriteByte('"')
+	return b.String()
 }
 
 // TextLiteral formats the ASCII text s as a string literal.
@@ -29,7 +31,7 @@ func writeOctet(b *strings.Builder, c byte) {
 		b.WriteByte('\\')
 		b.WriteByte(c)
 	case c < ' ' || c > '~':
-		fmt.Fprintf(b, "\\x%02x", c)
+		b.Write(hex.AppendEncode([]byte(`\x`), []byte{c}))
 	default:
 		b.WriteByte(c)
 	}

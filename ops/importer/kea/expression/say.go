@@ -136,7 +136,10 @@ func (s *Translator) say(t *term) Term {
 		}
 		return Term{sort: literal, text: string(a.AsSlice())}
 	case "and", "or":
-		sign := map[string]string{"and": " && ", "or": " || "}[t.op]
+		sign := " || "
+		if t.op == "and" {
+			sign = " && "
+		}
 		left, right := s.truth(t.args[0]), s.truth(t.args[1])
 		if folded, ok := fold(t.op == "and", left, right); ok {
 			return folded
