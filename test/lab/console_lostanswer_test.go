@@ -20,7 +20,7 @@ import (
 // faultyLine is a proxy between a browser and a node.
 type faultyLine struct {
 	*httptest.Server
-	// fault runs once, instead of passing on the answer to the next new reservation.
+	// fault runs once, instead of passing on the answer to the next new reservation or configuration.
 	fault atomic.Pointer[func()]
 	// silent makes the line hold all requests, and closed makes it break them.
 	silent, closed atomic.Bool
@@ -32,7 +32,9 @@ func newFaultyLine(t *testing.T, n *Node) *faultyLine {
 	proxy.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	proxy.ModifyResponse = func(answer *http.Response) error {
-		if r := answer.Request; r.Method != http.MethodPost || r.URL.RequestURI() != "/v1/reservations" {
+		r := answer.Request
+		changes := r.URL.RequestURI() == "/v1/reservations" || r.URL.Path == "/v1/config:apply"
+		if r.Method != http.MethodPost || !changes {
 			return nil
 		}
 		if fault := line.fault.Swap(nil); fault != nil {
@@ -57,7 +59,7 @@ func newFaultyLine(t *testing.T, n *Node) *faultyLine {
 	return line
 }
 
-// TestLostAnswer loses the answer to a new reservation in several ways, after the node has stored it.
+// TestLostAnswer loses the answer to a change in several ways, after the node has stored the change.
 //
 //lab:heavy
 func TestLostAnswer(t *testing.T) {
@@ -68,6 +70,17 @@ func TestLostAnswer(t *testing.T) {
 		chromedp.SendKeys("[name=name]", "ada"), chromedp.SendKeys("[name=password]", colleaguePassword))
 	b.press("Log in")
 	b.see("Leases per second")
+	b.visit("subnets", "New subnet…")
+	b.press("New subnet…")
+	b.fill("prefix", "10.79.0.0/24")
+	b.press("Preview")
+	b.reads("dialog .verdict", "No client was compared.")
+	line.fault.Store(new(func() {}))
+	b.press("Apply")
+	b.reads("dialog .problem", "Outcome unknown")
+	b.press("Apply")
+	b.see("The subnet 10.79.0.0/24 was added.")
+
 	b.visit("reservations", "No reservations yet.")
 	for i, c := range []struct {
 		address string

@@ -183,12 +183,12 @@ func (b serverRoom) addRack() {
 func (b serverRoom) replaceWithoutNode() {
 	_, err := b.rig.Ctl(b.t.Context(), 1, "reservation", "add", "--address", "2001:db8:71::14", "--hardware", serverCard(4))
 	b.rig.must(err)
-	b.rig.must(b.rig.Node(3).Kill())
-	b.visit("", "can lose no more")
 	b.visit("reservations", "db4")
 	b.choose("10.71.0.14", "Change")
 	b.fill("hardware", serverCard(0x24))
 	b.tick("old_device_gone")
+	b.rig.must(b.rig.Node(3).Kill()) // The open form must notice that.
+	b.reads("dialog .without-nodes", "without n3")
 	b.press("Change")
 	b.reads("dialog .problem, dialog .wrong", "n3")
 	b.picture("rack-refused")

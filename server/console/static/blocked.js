@@ -90,10 +90,25 @@ const checkBox = (name, value, text) =>
  */
 function withoutNodes() {
   const place = el("div.without-nodes", {});
+  offerWithoutNodes(place);
+  return place;
+}
+
+/** followMembers updates the check boxes of the open form, because a member can fail or return meanwhile. */
+export function followMembers() {
+  for (const place of document.querySelectorAll(".without-nodes"))
+    offerWithoutNodes(/** @type {HTMLElement} */ (place));
+}
+
+/** @param {HTMLElement} place */
+function offerWithoutNodes(place) {
   /** @type {{name: string, alive: boolean}[]} */
   const nodes = cluster.status?.nodes ?? [];
   const names = nodes.filter((n) => !n.alive).map((n) => n.name);
-  if (!names.length) return place;
+  if (place.dataset.names === names.join(" ")) return;
+  place.dataset.names = names.join(" ");
+  fill(place);
+  if (!names.length) return;
   const members = `${names.join(" and ")}, which ${names.length > 1 ? "are" : "is"} not responding`;
   const offer = `Free the address without ${members}. ` +
     "The old device stays off until its booking and grace period end.";
@@ -101,7 +116,6 @@ function withoutNodes() {
     may("ROLE_ADMINISTRATOR")
       ? checkBox("without_nodes", names.join(" "), offer)
       : el("p.warn", {}, `Only an administrator can free an address without ${members}.`));
-  return place;
 }
 
 /** goneFields creates the check boxes of the statement. They are never checked in advance. */

@@ -238,7 +238,7 @@ const stranded = ({ stranded: list, stranded_count: total }) =>
         reason,
       ]),
       "",
-      { size: 10, summary: () => list.length < Number(total) && `only the first of ${count(total)} addresses` },
+      { size: 10, summary: () => list.length < Number(total) && `only the first of ${count(total)} leases` },
     ),
   ];
 

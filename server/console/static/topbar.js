@@ -2,6 +2,7 @@
 // No other request ends the login, because the status 401 may also mean a wrong password.
 import { criticalOf } from "./alarms.js";
 import { cluster, get, hasStatus, me, Refused, Unanswered } from "./api.js";
+import { followMembers } from "./blocked.js";
 import { el, fill, many, quorumClass, write } from "./dom.js";
 import { noticeOf, showNotice } from "./notice.js";
 import { doubtAll, keep, renewAll } from "./refresh.js";
@@ -48,6 +49,7 @@ export function keepTopBar(left, { expired, rightsChanged }) {
   };
   const show = (/** @type {Message} */ status) => {
     cluster.status = status;
+    followMembers();
     margin.className = quorumClass(status);
     write(margin, briefOf(status.quorum_margin));
     document.body.classList.toggle("no-quorum", !status.has_quorum);
