@@ -143,15 +143,15 @@ func (g *deviceIndex) records(book *reservation.Book) iter.Seq[reservation.Recor
 	}))
 }
 
-// identity returns the key under which a reservation.Book finds all records with m, if there is such a key.
-func (m deviceIdentifier) identity() (_ string, indexed bool) {
-	switch m.kind {
+// identity returns the key under which a reservation.Book finds all records with id, if there is such a key.
+func (id deviceIdentifier) identity() (_ string, indexed bool) {
+	switch id.kind {
 	case byHardware:
-		return reservation.HardwareIdentity(m.value), !reservation.IsGUID([]byte(m.value))
+		return reservation.HardwareIdentity(id.value), !reservation.IsGUID([]byte(id.value))
 	case byDUID:
-		return reservation.DUIDIdentity(m.value), true
+		return reservation.DUIDIdentity(id.value), true
 	case byClient:
-		return reservation.ClientIDIdentity(lease.Key(m.value).Identifier()), true
+		return reservation.ClientIDIdentity(lease.Key(id.value).Identifier()), true
 	case byPlace:
 	}
 	return "", false
