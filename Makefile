@@ -11,7 +11,7 @@
 # make install    install the programs, the systemd unit and the documentation under PREFIX, by default /usr/local (root)
 # make lint       run golangci-lint, without changing files
 # make scripts    lint the JavaScript files and check their types; installs eslint and typescript from npm
-# make script-tests  run the tests of the console's JavaScript; needs Node.js 20 or later
+# make script-tests  run the tests of the console's JavaScript; needs Node.js 26 or later
 # make compat     check that client, proto/admin and the protocols are compatible with the last release
 # make alerts     check the Prometheus alert rules with promtool
 # make openapi    validate the OpenAPI file, and call a node from a client that is generated from the file
@@ -117,7 +117,6 @@ scripts:
 	@.ci/scripts
 
 script-tests:
-	@command -v node >/dev/null || .ci/packages nodejs
 	node --test server/console/test/*.test.js
 
 compat:
@@ -272,7 +271,6 @@ packages-test:
 packages-ci:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \
 		nftables iproute2 systemd chromium procps prometheus jq dnsmasq-base isc-dhcp-server kea-dhcp4-server kea-dhcp6-server
-	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm
 
 packages-verify:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client bird2 \
@@ -284,4 +282,3 @@ packages-verify:
 	@for name in network-manager nfs-kernel-server nfs-common rpcbind cifs-utils; do .ci/unpack $$name || exit; done
 	@ls -d /opt/port67-lab/linux-image-*-cloud-amd64 >/dev/null 2>&1 || { apt-get -qq update && \
 		.ci/unpack $$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/ *Depends: //p'); }
-	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm

@@ -1,6 +1,6 @@
 module port67/ci/openapi
 
-go 1.26.7
+go 1.27.0
 
 tool github.com/go-swagger/go-swagger/cmd/swagger
 

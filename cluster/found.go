@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/logcodec"
@@ -78,8 +78,8 @@ func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.S
 			"clients: create the cluster on another node and let this one join, or set witness: off")
 	}
 	now := time.Now()
-	founded.ClusterID = uuid.NewString()
-	founded.Node = storage.NodeID(uuid.NewString())
+	founded.ClusterID = uuid.NewV4().String()
+	founded.Node = storage.NodeID(uuid.NewV4().String())
 	founded.AdminName = access.FirstAdministrator
 	authority, err := trust.NewAuthority(founded.ClusterID, now)
 	if err != nil {

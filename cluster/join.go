@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -41,7 +41,7 @@ func Join(ctx context.Context, dir string, info NodeInfo, addr, token string) er
 	if err != nil {
 		return err
 	}
-	id := storage.NodeID(uuid.NewString())
+	id := storage.NodeID(uuid.NewV4().String())
 	// Create the folder before the token is spent, so that an unusable folder does not waste a token.
 	f, err := disk.Create(dir, 1)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/members"
@@ -171,7 +171,7 @@ func TestAdmit_TheTokenFirstAndNobodysWord(t *testing.T) {
 		t.Fatal(err)
 	}
 	request := func(secret []byte, change func(*storage.Node)) *peerv1.JoinRequest {
-		node := storage.Node{ID: storage.NodeID(uuid.NewString()), Name: "n2", PeerAddr: "10.67.0.3:6701", Level: storage.Level}
+		node := storage.Node{ID: storage.NodeID(uuid.NewV4().String()), Name: "n2", PeerAddr: "10.67.0.3:6701", Level: storage.Level}
 		change(&node)
 		return &peerv1.JoinRequest{Secret: secret, Csr: csr, Node: members.ToProto(node)}
 	}

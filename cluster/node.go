@@ -7,8 +7,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
@@ -101,7 +101,7 @@ func newNode(o Options) *Node {
 	timing := o.Timing.withDefaults()
 	n := &Node{
 		localNode: &localNode{
-			process: uuid.NewString(), info: o.Node, timing: timing, machineClock: o.Clock, observer: o.observer(),
+			process: uuid.NewV4().String(), info: o.Node, timing: timing, machineClock: o.Clock, observer: o.observer(),
 			answeredTotal: o.Answered, lifecycle: newLifecycle(),
 			clientCondition: o.Condition,
 		},

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -128,7 +128,7 @@ func (r *rejoiner) nextID() (storage.NodeID, error) {
 		id, err := r.data.folder.ReadFile(fileSuccessor)
 		return storage.NodeID(id), err
 	}
-	id := uuid.NewString()
+	id := uuid.NewV4().String()
 	return storage.NodeID(id), r.data.folder.WriteFile(fileSuccessor, []byte(id))
 }
 

@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
@@ -205,11 +205,11 @@ func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
 			t.Error("refused, and a vote is gone nevertheless")
 		}
 	}
-	refused("nobody", request(uuid.NewString()), "not a member")
+	refused("nobody", request(uuid.NewV4().String()), "not a member")
 	refused(others[0].id, request("n9"), "not a UUID")
 	refused(others[0].id, request(string(others[1].id)), "already used by a member")
-	refused(others[0].id, &peerv1.ReplaceRequest{Csr: []byte("x"), Node: request(uuid.NewString()).Node}, "certificate request")
-	old := request(uuid.NewString())
+	refused(others[0].id, &peerv1.ReplaceRequest{Csr: []byte("x"), Node: request(uuid.NewV4().String()).Node}, "certificate request")
+	old := request(uuid.NewV4().String())
 	old.Node.Level = 0
 	refused(others[0].id, old, "feature level 0")
 	_ = others[1].kill()
@@ -217,7 +217,7 @@ func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
 		err := leader.memberChanges.checkRemoval(others[0].id)
 		return err != nil
 	})
-	refused(others[0].id, request(uuid.NewString()), "which is not a majority")
+	refused(others[0].id, request(uuid.NewV4().String()), "which is not a majority")
 }
 
 // TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal: otherwise an operator who clones a virtual machine to
@@ -255,7 +255,7 @@ func TestReplace_AnAnswerThatWasLostIsAskedForAgain(t *testing.T) {
 	victim := others[0]
 	was := victim.id
 	_ = victim.kill()
-	id := uuid.NewString()
+	id := uuid.NewV4().String()
 	if err := os.WriteFile(victim.dir+"/"+fileSuccessor, []byte(id), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -302,7 +302,7 @@ func TestReplace_TheFormerCertificateGetsNothingLater(t *testing.T) {
 		leader, others := leaderOf(t, all)
 		victim := others[0]
 		was, next := victim.id, victim.describe()
-		next.ID = storage.NodeID(uuid.NewString())
+		next.ID = storage.NodeID(uuid.NewV4().String())
 		_ = victim.kill()
 		csr, _, err := trust.NewRequest()
 		if err != nil {

@@ -18,7 +18,7 @@ jobs:
   # The list comes from the program that runs make ci, so a new part gets its job without a change here.
   parts:
     runs-on: ubuntu-latest
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     timeout-minutes: 10
     outputs:
       names: ${{ steps.list.outputs.names }}
@@ -34,7 +34,7 @@ jobs:
   test:
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     timeout-minutes: 30
     steps:
@@ -43,6 +43,9 @@ jobs:
           persist-credentials: false
       - name: Let root use the runner's clone
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: make test
       - if: failure()
         uses: actions/upload-artifact@v4
@@ -58,7 +61,7 @@ jobs:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     timeout-minutes: 60
     steps:
@@ -68,6 +71,9 @@ jobs:
           persist-credentials: false
       - name: Let root use the runner's clone
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: make ci PART="$PART"
         env:
           PART: ${{ matrix.part }}

@@ -22,8 +22,8 @@ import (
 )
 
 // Shared is embedded in both Record and config.Reservation. A further field of reservations goes here, so
-// that it is declared once. The fields that both types have themselves cannot move here, because programs
-// name them in literals (design/configuration.md#fields-of-a-reservation).
+// that it is declared once. The fields that both types have themselves cannot move here, because their order
+// in the stored JSON would change (design/configuration.md#fields-of-a-reservation).
 type Shared struct{}
 
 // Record reserves an address or a name for a device, or for any device at a place. It is the stored form of

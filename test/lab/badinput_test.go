@@ -14,8 +14,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"port67/cluster/trust"
 )
@@ -99,7 +98,7 @@ func testBadTokens(t *testing.T, l *Lab) {
 	otherSecret, otherPin, otherCluster := fresh(), fresh(), fresh()
 	otherSecret.Secret[0] ^= 1
 	otherPin.Pin[0] ^= 1
-	otherCluster.Cluster = uuid.NewString()
+	otherCluster.Cluster = uuid.NewV4().String()
 	for _, tt := range []struct{ name, token, addr, want string }{
 		{"nonsense", "nonsense", "10.67.0.2:6701", "dhcpctl cluster token"},
 		{"mistyped", fresh().String() + "x", "10.67.0.2:6701", "mistyped"},

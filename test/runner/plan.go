@@ -35,7 +35,7 @@ func scriptTestsIfPossible() part {
 		return target(name)
 	}
 	return part{name, func(context.Context, io.Writer) []result {
-		const why = "the tests of the console need Node.js 20 or later: install it; make ci requires them"
+		const why = "the tests of the console need Node.js 26 or later: install it; make ci requires them"
 		return []result{{name: name, status: skipped, output: why}}
 	}}
 }
