@@ -213,6 +213,8 @@ warning, unless you add --protect or the file names its revision.
 
 --dry-run asks for no confirmation, so it can exit with 0 where a script needs --yes.
 To test whether clients would notice the file, use dhcpctl config diff --exit-code.
+Without a terminal, the exit code is 2 if the file needs confirmation. It is 1 if the
+file is refused, or if it would undo protected changes by others.
 
 To find changes by others, dhcpctl compares the file with the revision that config show
 has named in the file's first line. Without that line, dhcpctl uses the revision given

@@ -32,6 +32,10 @@ address or a subnet, and an identifier such as the hardware address, the client
 identifier or the DUID. If several columns fit, the table is refused until --column names
 them. docs/operations/inventory.md lists the headings and the fields.
 
+To name a column without a unique heading, use its letter, as in
+--column 'address=column D'. With --column v6.address=HEADING, each row gives the same
+device a second reservation, which shares the other columns of the row.
+
 A row updates the reservation of its device or, if there is none, the reservation of its
 address. A new reservation without an address gets a free address from its subnet. A row
 is refused if it would change a reservation in the configuration file. Fields for which

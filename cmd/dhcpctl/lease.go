@@ -48,6 +48,11 @@ time until which the cluster keeps the address for the client; this is usually l
 REUSABLE is the time from which another client can get the address. For released and
 declined addresses, a note below the list explains how to free them earlier.
 
+If a client renews within its booking, only the node that answers knows of the renewal.
+If that node is down or has forgotten the message, LEASE-ENDS can be too early. A lease
+never ends after BOOKED-UNTIL. A client that has moved without releasing its old address
+has two bound leases.
+
 --search finds text in the address, client, hardware address, host name, circuit ID,
 remote ID and vendor class. --status is offered, bound, released, expired or declined,
 and can be repeated. --client finds the leases of one machine by its hardware address,
@@ -405,7 +410,11 @@ address is leased to a client, the client loses the address when it renews. An I
 address can be quarantined only while it is bound.
 
 The setting decline.quarantine determines how long the quarantine lasts. To end the
-quarantine earlier, use dhcpctl lease clear-declined.`,
+quarantine earlier, use dhcpctl lease clear-declined.
+
+Within one hour, probes and this command together take at most 10% of a pool's addresses
+out of service, or four addresses if that is more. This limit concerns only free
+addresses. To block more addresses, exclude them from the pool.`,
 		Example: "  dhcpctl lease quarantine 10.67.1.9",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -144,7 +144,12 @@ for each client is one of:
   unsent    the node could not send the message; see the node's log
 
 Ctrl-C stops the command. The exit code is 1 if any result is silent or unsent, or if
-the result for ADDRESS is unable.`,
+the result for ADDRESS is unable.
+
+The messages go from port 67 to port 68 at the client's address, so firewalls must allow
+them. To turn forced renewals off, set never-send: [forcerenew-nonce-capable] in the
+configuration. While they are on, dhcpcd discards its lease when it shuts down, and
+normally gets the same address at its next start.`,
 		Example: "  dhcpctl lease renew 10.67.1.5\n  dhcpctl lease renew --subnet 10.67.0.0/16 --dry-run",
 		Args:    cli.Between(0, "ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -32,7 +32,9 @@ var classKeys = []Entry[Class]{
 	{
 		Key: Key{Name: "test", Text: "A CEL expression that is true for the clients of the class. Use " +
 			"`member(\"NAME\")` to refer to a class that is defined earlier. See " +
-			"docs/operations/classes.md."},
+			"docs/operations/classes.md. " +
+			"An expression can be at most 4096 bytes long. `member(\"known\")` is false for a " +
+			"client whose reservation names a class."},
 		field: plain(words.called("expression"), func(c *Class) *string { return &c.Test }),
 	},
 	{
@@ -42,13 +44,16 @@ var classKeys = []Entry[Class]{
 		field: plain(words.called("expression"), func(c *Class) *string { return &c.Template }),
 	},
 	{
-		Key:   Key{Name: "ignore", Default: "off", Text: "Do not answer the clients of the class."},
+		Key: Key{Name: "ignore", Default: "off", Text: "Do not answer the clients of the class. Their " +
+			"RELEASE and DECLINE messages are still accepted."},
 		field: toggle(func(c *Class) *bool { return &c.Ignore }),
 	},
 	{
 		Key: Key{Name: "limit", Default: "off", Text: "The maximum number of addresses that the clients of " +
 			"the class may hold together, counted like `limits.bindings-per-circuit`. For a template the limit " +
-			"applies to each value, and a value can have its own limit."},
+			"applies to each value, and a value can have its own limit. " +
+			"After you set the limit, an existing lease is counted the next time that a message " +
+			"from its client is written to the Raft log."},
 		field: plain(quotas, func(c *Class) *uint32 { return &c.Limit }),
 	},
 	inheriting(func(c *Class) *Settings { return &c.Settings }),

@@ -23,7 +23,10 @@ var topKeys = slices.Concat(
 				"As the usage of a pool rises from 60% to 85%, the factor for that pool falls to 1. If you " +
 				"omit this key, the factor is at most 2, and a further limit applies in pools that are more than a " +
 				"tenth full. There, a booking is no longer than the time for which the client has had its address, but " +
-				"is at least the lease time."},
+				"is at least the lease time. " +
+				"If you set this key, even to 2, new clients get the full booking at once, so the " +
+				"pools need more addresses. A large factor is no substitute for long leases, " +
+				"because a booking helps only while a node is running."},
 			field: plain(factors, func(c *Config) *uint32 { return &c.Booking.FactorPercent }),
 		},
 		{
@@ -218,8 +221,11 @@ var topKeys = slices.Concat(
 				"which reservations are matched, most important first. If two reservations match a client, " +
 				"the one with the earlier identifier applies. A place with several identifiers has the " +
 				"rank of its earliest identifier, and takes precedence over a place of the same rank with " +
-				"fewer identifiers. Identifiers that are not listed are ignored, and no reservation may " +
-				"use them."},
+				"fewer identifiers. Identifiers that are not listed are ignored, and no reservation in " +
+				"the file may use them. " +
+				"Reservations outside the file can still use such an identifier, but they have " +
+				"the lowest precedence. If an address or a device is reserved both in and outside " +
+				"the file, the file takes precedence."},
 			field: list(oneOf(Identifiers()...), func(c *Config) *[]Identifier { return &c.ReservationIdentifiers }),
 		},
 	},

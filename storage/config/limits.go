@@ -151,7 +151,9 @@ var limitKeys = []Entry[Limits]{
 		Key: Key{Name: "limits.discover-per-circuit", Default: "off", Text: "The maximum rate of DISCOVER " +
 			"and INFORM messages per circuit-id of a relay agent (RFC 3046 §3.1). If each circuit is a " +
 			"switch port, `10/s burst 20` is enough. A circuit can also be a whole network, so this limit " +
-			"is off by default."},
+			"is off by default. " +
+			"The limit is checked before `relay-trust`, so it uses option 82 even from untrusted " +
+			"senders."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.DiscoverPerCircuit }),
 	},
 	{
@@ -188,7 +190,11 @@ var limitKeys = []Entry[Limits]{
 				"each node. An address counts towards the limit until its booking ends, even after a " +
 				"release, except with `early-reuse`. A client that would exceed the limit is refused. The " +
 				"limit does not apply to reserved addresses, or to an address that is still booked for the " +
-				"client."},
+				"client. " +
+				"After you set the limit, counting the existing leases takes a few seconds per " +
+				"100,000 leases. If you replace a pool, the bookings in the old pool can still " +
+				"count, so raise the limit until they have ended. If several relay agents on a " +
+				"link use the same circuit-ids, configure the agents to send a remote-id."},
 		field: plain(quotas, func(l *Limits) *uint32 { return &l.BindingsPerCircuit }),
 	},
 	{

@@ -381,7 +381,11 @@ var settings = [...]Setting{
 			Levels: AtTop | InNetwork | InSubnet,
 			Text: "When a client is bound in a new subnet, release its addresses in other subnets. If the " +
 				"subnets are on two links, both links need this setting. The old addresses stay booked until their " +
-				"bookings end, except with `early-reuse`."},
+				"bookings end, except with `early-reuse`. " +
+				"With `early-reuse`, a device that returns to its first link without sending a " +
+				"DHCP request may use an address that now belongs to another client. Leave this " +
+				"off if the same identifier is used in two places at once, for example by a host " +
+				"with two network cards, because each renewal would release the other lease."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.OneLease, &e.Identity.OneLease
 		}),

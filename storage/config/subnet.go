@@ -115,7 +115,10 @@ var subnetKeys = slices.Concat(
 					"interface, a client belongs to the first subnet that admits the client's classes. " +
 					"However, a client that has a reserved address, or requests its previous address, belongs " +
 					"to the subnet of that address. By default, clients belong to the subnet that contains the " +
-					"interface's address."},
+					"interface's address. " +
+					"If the node has no address in the subnet, clients send their renewals " +
+					"through a router. Clients that cannot reach the node in this way get no " +
+					"answer until they rebind."},
 			field: list(words.called("interface"), func(s *Subnet) *[]string { return &s.Interfaces }),
 		},
 		{

@@ -45,6 +45,9 @@
 // record when the file stops repeating it. If the node deleted the record as soon as the file repeats it, a
 // rollback of that revision would leave the device without a reservation.
 //
+// "dhcpctl reservation delete" removes only the record that the file repeats, and warns that the reservation
+// keeps working. If a program has created the record, the command removes both copies.
+//
 // # Rehearsals
 //
 // A change needs confirmation if its rehearsal has failed or was cut short. After every import, there are

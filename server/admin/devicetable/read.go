@@ -21,6 +21,11 @@
 // exception, because no client gets it. Pairing columns by their prefix would be a guess too, so it only
 // produces the proposal in the message.
 //
+// A table with a column of Ethernet addresses and a column of InfiniBand ports gets the ports as a label. In
+// an export of Infoblox, match_option selects the identifier, and hosts are imported if configure_for_dhcp is
+// true. If the addresses of a host are in rows of their own, the comments and attributes of the host are left
+// out.
+//
 // A source keeps the columns from which its reservations came, because better rules for headings must not
 // stop or change a source that works. No majority of rows decides which columns these are, because a table
 // may change most of its rows. Storing the reading would need a feature level, and would not help the sources

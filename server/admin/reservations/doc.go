@@ -24,6 +24,17 @@
 // uses the same call. The author of a record proves no owner, because people and programs can share an
 // account.
 //
+// # Another mask
+//
+// A record with an address belongs to the subnet that contains the address, and commands, tables and
+// Terraform resources that name the former prefix keep working. A record without an address applies in every
+// subnet that overlaps its former prefix. After a split of the subnet, such a record can no longer be
+// changed, so it has to be deleted and added again in the device's subnet.
+//
+// An account, a source or an event receiver that is limited to some subnets keeps its range of addresses,
+// even if the subnet grows. Such an account can write a record without an address only if its rights cover
+// the whole subnet.
+//
 // # Memory for tables
 //
 // A node holds one large table at a time, and collects garbage more often meanwhile. The rows may take a

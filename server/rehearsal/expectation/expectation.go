@@ -19,6 +19,10 @@
 // expectation about settings fails if no link answers the client. Differences have their own exit code, so
 // that a CI can tell a changed behavior from a broken file.
 //
+// An expectation applies to IPv4 and IPv6 links, unless it has a key that exists in only one IP version. The
+// client's message is relayed if the client has the key relay or a value that a relay agent adds, or if the
+// subnet lists relays. Subnets and pools with from or until are tested at the current time.
+//
 // Expectations that are written from a capture hold the old server's answers, not ours, because a copy of our
 // answers would approve every mistake of the import. A file with one expectation per client would not be
 // reviewed. So clients are grouped by their classes and their pool, under the imported and the rehearsed
