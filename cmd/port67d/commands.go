@@ -263,7 +263,13 @@ func runCommand() *cobra.Command {
 		Long: `Start this node, and serve clients until the node receives SIGTERM, SIGINT or SIGHUP.
 Before it stops, the node hands over its clients and its leadership to other nodes, and
 completes the exchanges in progress. Clients are not affected, provided that the other
-nodes still form a quorum. A second signal stops the node at once.`,
+nodes still form a quorum. A second signal stops the node at once.
+
+The node also starts if an interface or a listen address from its node file does not
+exist yet, and uses it as soon as it appears.
+
+The exit code is 0 after a normal stop, 2 for wrong usage, and 3 if the node was removed
+from its cluster. It is 1 after any other failure, and after a second signal.`,
 		Example: `  port67d run
   port67d run --node /etc/port67/node.yaml --log-level debug`,
 	}
@@ -299,6 +305,12 @@ func checkCommand() *cobra.Command {
 		Long: `Check a node file and a configuration, and show every problem, with its line and column
 where possible. Nothing is changed, and the node need not be running. The exit code is 1
 if there is a problem.
+
+As root, also test whether the ports are free, and whether the systemd service can use
+the arbiter and each path in the node file. An unusable node file, data folder or admin
+socket is an error. Any other unusable path gives a warning, because the node would still
+serve DHCP. If you have changed the unit's command, variables or mounts, every unusable
+path gives only a warning.
 
 With --expect, also test that clients get what a file of expectations says, and show
 each difference as a diff. The exit code is 4 if the files are valid, but an expectation

@@ -82,6 +82,11 @@
 // A client's own ARP request for the node's address still needs an entry. The kernel does not answer while
 // the table is full, so that client renews at its next attempt.
 //
+// Without CAP_NET_RAW, the node uses port 67 on all interfaces, and broadcasts its replies without a UDP
+// checksum. RARP and probes do not work, and the node notices other DHCP servers only in the messages of
+// clients. It learns a DHCPv6 client's hardware address only from a relay agent, or from the client's address
+// or DUID.
+//
 // # Next hops
 //
 // The kernel accepts a datagram whose next hop is unresolved, keeps it for three seconds, and drops it
