@@ -37,7 +37,10 @@ func clusterUpgradeStatus(inv *invocation.Invocation) *cobra.Command {
 		Short: "Show the versions of the nodes, and the feature level",
 		Long: `Show the version of each node, the feature level of the cluster, and whether finalize
 can raise the level. The cluster uses only features that all its nodes support. The
-command works without a quorum. -o wide adds the release that is installed on each node.`,
+command works without a quorum. -o wide adds the release that is installed on each node.
+
+Builds of 0.2.0 to 0.4.0 may report their version as devel. You can identify such a
+release by its feature level.`,
 		Example: "  dhcpctl cluster upgrade status\n  dhcpctl cluster upgrade status -o json | jq .level_outlook",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -366,7 +369,10 @@ Nothing is restarted unless all nodes were started by systemd and have the same 
 installed, which supports the feature level and accepts their node files. Before each
 restart, the command waits like dhcpctl cluster upgrade wait, and until the leader agrees.
 Witnesses come first, and the leader last. The command stops at the first problem. Repeat
-it to continue.`,
+it to continue.
+
+While a node restarts, one in several thousand new clients may be refused the address that
+it was offered. Such a client starts again with a DISCOVER.`,
 		Example: "  dhcpctl cluster upgrade run --dry-run\n  dhcpctl cluster upgrade run",
 		Args:    cli.Exactly(),
 		RunE:    func(*cobra.Command, []string) error { return r.begin() },

@@ -89,6 +89,8 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 
 // settle repairs the log so that the library reads the same entries as the survey. It removes a torn write,
 // or rebuilds the log with the given votes.
+//
+// Below feature level 3, a damaged newest write always counts as torn, however long ago it was made.
 func (f *Folder) settle(found *survey, votes map[string][]byte, logger hclog.Logger) error {
 	if !found.foreign {
 		torn, err := found.cutTorn(f.Path(segmentsDir))
