@@ -35,6 +35,9 @@
 // Parsing a lease allocates nothing, but a scan has to parse every lease, and a string from a lease keeps its
 // record alive.
 //
+// A lease occupies about 170 bytes. Operators plan 400 bytes, because garbage collection lets the heap grow
+// to twice the live data.
+//
 // IPv4 leases are stored in a radix tree with blocks of 256 addresses, so a look-up needs no comparisons.
 //
 // Leases are found by client through a map of 64-bit hashes. The hash is seeded per process, so clients

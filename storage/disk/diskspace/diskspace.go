@@ -5,6 +5,10 @@
 // keep filling the log after that, and only a snapshot shortens it. A percentage alone would stop leases with
 // gigabytes free.
 //
+// The log takes at most 208 MiB. The entry of a new lease has about 90 bytes for a relayed client with a
+// name, and that of a renewal about 60. A snapshot has 81 bytes per lease. All snapshots together need 330
+// bytes per lease, because three snapshots are kept while a fourth is written.
+//
 // This package is pure.
 package diskspace
 
