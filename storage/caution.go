@@ -19,12 +19,17 @@ import (
 // the numbers if one backup is restored twice, and random numbers would not keep the order on which followers
 // rely. If the clock is behind the numbers of the backup, the floor is added to them. The current revision of
 // the configuration keeps its number, because its content is the same. The audit trail gets a record of the
-// restore, which is the only record that may skip numbers.
+// restore, which is the only record that may skip numbers. So a program that remembers a lost revision has
+// its change refused, and a program that remembers a lost event position must list everything again. A
+// program that remembers a lost audit number gets all records of the new cluster.
 //
 // The credentials of administrators work only after a confirmation, because a credential that the old cluster
 // has revoked could create lasting access. Only the local socket confirms them, so no restored credential can
 // confirm itself. Other tokens work, because a sync may be what repairs the site. --until takes from the
-// later entries only what removes access, because the operator may want to undo the rest.
+// later entries only what removes access, because the operator may want to undo the rest. A deleted account
+// then exists, but is disabled and has no tokens. An account that lost rights has only those that it had both
+// before and after that change, and an account whose password was changed has no password. If the account
+// "first" was restricted or disabled, so is the new admin.crt.
 //
 // A boot script gets no label of a reservation whose revision is below the floor, until its source sends a
 // table. A missing script delays a boot, but an outdated script can wipe a disk. Classes and options keep

@@ -335,7 +335,10 @@ With --probe, the cluster first checks each IPv4 address with ARP and ping, even
 probing is off in the configuration, and does not assign the address if a device
 answers. These checks continue at least until the recovery would have ended. A sleeping
 device does not answer, and a device behind a relay agent can be checked only with a
-ping, which it may ignore. To stop the checks, run the command again without --probe.`,
+ping, which it may ignore. To stop the checks, run the command again without --probe.
+
+If the cluster receives few DHCP messages, a pool can open by itself up to a minute later
+than the status says.`,
 		Example: "  dhcpctl cluster status\n  dhcpctl cluster recovery end --probe",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
