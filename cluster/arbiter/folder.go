@@ -23,6 +23,10 @@ import (
 // Every result comes from a listing, because a rename over NFS can succeed and report an error.
 //
 // Two simultaneous swaps from the empty value can both store their values. The next swap removes the other.
+//
+// A Folder has been tested with the NFS and SMB clients of Linux 6.1, and with these servers and mounts:
+//   - the NFS server of Linux 6.1: vers=4.2; vers=4.1,soft; vers=4.0; vers=3,nolock
+//   - Samba 4.17: vers=3.1.1; vers=3.0,seal
 type Folder string
 
 // The kinds of names in a Folder.

@@ -28,6 +28,10 @@ func (f *Folder) noteLogFiles() {
 // Lost reports whether the next start would certainly not find the open log, because its files were deleted,
 // moved, or replaced by copies. Other errors of the disk prove nothing, so they do not count. Lost blocks if
 // the disk hangs (see the package comment).
+//
+// Lost does not notice the deletion of other files, such as a segment, a snapshot or a certificate. A node
+// whose folder is lost takes no snapshots, and cannot catch up after a long interruption. If the folder was
+// emptied, the log grows in memory. If the folder itself is missing, the node cannot be elected leader.
 func (f *Folder) Lost() bool {
 	for name, opened := range f.logFiles {
 		named, err := os.Stat(f.Path(name))
