@@ -66,7 +66,14 @@ Record the capture on the old server, for at least half a lease time:
 
   ` + strings.NewReplacer(" 'udp", " \\\n    'udp", " or (", "\n     or (").Replace(capture.Command) + `
 
-Without a capture, only the addresses of the leases and reservations are checked.
+Without a capture, only the addresses of the leases and reservations are checked. A lease
+file may be copied before, during or after the capture. The first line of the report
+counts each client once, under its most serious difference.
+
+With -o json, the field cause is an outcome, such as exhausted, or one of these keywords:
+outside_pools, class_mismatch, reserved, reserved_for_other, held_by_other, not_set,
+other_value, unsupported, served, no_lease, other_link, unknown_start, server_duid,
+omitted and edited.
 
 Exit codes: 0 no client would notice; 4 some clients would notice, or could not be
 checked; 1 and 2 as usual.`,

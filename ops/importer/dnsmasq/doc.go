@@ -12,5 +12,7 @@
 // Values for a tag that only dnsmasq's hosts set go into their reservations. Provisioning systems make one
 // tag per machine, and a node would have to test one class per machine for each message.
 //
+// If a DHCPv6 client sends several vendor classes for one enterprise, a converted class tests only the first.
+//
 // This package is a codec.
 package dnsmasq

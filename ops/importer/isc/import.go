@@ -18,6 +18,15 @@
 // dhcpd reconciles the three lease times last, and the minimum wins. So the times of a class go into by-class
 // of the subnets and pools if the result differs between them.
 //
+// If a second range is declared outside any pool, dhcpd can apply the settings of an earlier pool to that
+// range. The importer does not reproduce that behaviour.
+//
+// dhcpd uses the narrowest of nested subnets, but our subnets must not overlap. The enclosing subnet is
+// omitted if it has no addresses of its own to assign. Otherwise the subnet that comes later is omitted.
+//
+// For dhcpctl sync, the class of a condition is named after a checksum of the condition, so that the class
+// keeps its name when lines move in the file.
+//
 // Values stay constants, because an expression for each option would run for every reply. A computed value is
 // solved for each host and subclass instead.
 //

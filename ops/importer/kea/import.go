@@ -14,6 +14,10 @@
 // an element. If it cannot translate a class restriction, it does not open the restricted element to all
 // clients.
 //
+// Additional (required) classes take precedence in the order pool, subnet, shared network, as in Kea since
+// version 2.7. Subnets that Kea selects by class behind one relay agent are put on one link, so a relay agent
+// with an address in one of these subnets can also use the others.
+//
 // The importer has its own parser, because no library supports line numbers, comments and includes together.
 //
 // A DHCPv6 option value that clients must ignore causes a warning, not a refusal, because a configuration in

@@ -392,7 +392,8 @@ func NewLeaseWriter(w io.Writer) *LeaseWriter {
 	return &LeaseWriter{b}
 }
 
-// Write adds a lease. It writes all columns of the format that Kea uses since 2.4.
+// Write adds a lease. It writes all columns of the format that Kea uses since 2.4. Older releases of Kea
+// convert the file when they start.
 func (w *LeaseWriter) Write(l *importer.Lease) {
 	state := stateAssigned
 	if l.Declined {

@@ -95,7 +95,8 @@ var attributes = map[string][]string{
 	"ClientId":     {"substring(option[61].hex, 1, all)", "pkt4.mac"},
 }
 
-// condition returns the tests for one attribute, whose values follow their comparators.
+// condition returns the tests for one attribute, whose values follow their comparators. A condition with NE
+// is also true for clients that send no value to compare.
 func (t *translator) condition(e *element, name string) ([]string, error) {
 	var out, values []string
 	comparator := ""
