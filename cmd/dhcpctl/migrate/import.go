@@ -20,7 +20,13 @@
 //
 // "dhcpctl sync" runs on the provisioning host, so the nodes need no OMAPI, and accept its files at every
 // feature level. The decoder reads the site file on top of the converted configuration. So the merge knows
-// every key and every spelling of an option, and each problem has its line in the site file.
+// every key and every spelling of an option, and each problem has its line in the site file. The merge
+// compares subnets by prefix, shared networks by name, and options by code. A subnet that is only in the site
+// file is added, even if its prefix is merely mistyped.
+//
+// Only Warewulf has been tested as a complete system. The tests use the templates of Cobbler, Warewulf,
+// Bifrost and Metal3, the example file of FAI, xCAT's generator for Kea, and the OMAPI statements of Foreman
+// and xCAT. The test files for Ironic are modelled on its source code.
 //
 // The base revision for concurrent edits is the last revision that equalled the files. The account's last
 // file counts only if sync has written it, because a person may use the same account. A run finds that
