@@ -18,7 +18,8 @@ import (
 // router that names a prefix gets that prefix if it is available (RFC 8168 §3.2). This also holds in a RENEW
 // or REBIND, because many routers repeat their default hint in every message. If the router names no
 // available prefix, the hint takes precedence over its earlier prefixes if a pool with room fits it better.
-// Without this rule, a router that has once run with its default could never get more networks.
+// Without this rule, a router that has once run with its default could never get more networks. dhcpcd
+// names its present prefix, so it gets a new length only after its lease file is deleted.
 
 const needsLevel = "IPv6 needs feature level 3: upgrade all nodes to this release, then run dhcpctl " +
 	"cluster upgrade finalize"

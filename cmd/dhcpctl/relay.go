@@ -30,7 +30,10 @@ func relayForget(inv *invocation.Invocation) *cobra.Command {
 		Short: "Forget a relay agent that is gone",
 		Long: `Make the nodes forget a relay agent, for example one that was given up, or that
 only a test has used. Otherwise they remember it for seven days. Clients are not affected,
-and the next message of the agent adds it again.`,
+and the next message of the agent adds it again.
+
+For DHCPv6, give a link address or a source address. The nodes forget all agents with
+that address.`,
 		Example: "  dhcpctl relay forget 10.70.0.1",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

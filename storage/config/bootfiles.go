@@ -24,7 +24,8 @@ const optionLoaderConfig, optionLoaderPrefix = 209, 210 // RFC 5071 §4, §5
 // BootFilesAt returns, sorted, the files other than scripts that clients are told to fetch from the node with
 // the addresses of isNode. Unlike BootFiles, it covers servers that are named by address, classes and
 // reservations, and it fills in templates and scripts for each reservation, including those in records, which
-// may be nil. It omits the files of servers that are named by a host name.
+// may be nil. It omits the files of servers that are named by a host name. It cannot find files that a
+// vendor's sub-options name, or that a script names with a relative name or a variable.
 func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool, records iter.Seq[reservation.Record]) []string {
 	named := map[string]bool{}
 	add := func(sources ...bootSource) {

@@ -133,7 +133,7 @@ var settings = [...]Setting{
 		Key{Name: "ipv6-only", Default: "off", Source: "RFC 8925 §3.3", Family: IPv4Only,
 			Text: "Assign no IPv4 address to clients that can work without one, even if addresses are " +
 				"free. Such clients request the option `v6-only-preferred`, which must be set at this " +
-				"level or above."},
+				"level or above. Clients treat values below 300 as 300."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.IPv6Only, &e.IPv6Only }),
 	},
 	{
@@ -442,7 +442,7 @@ var settings = [...]Setting{
 			Text: "DHCPv6 options that are sent even if the client did not request them. If the list has " +
 				"`preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. " +
 				"With `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else " +
-				"the `hostname` of its reservation."},
+				"the `hostname` of its reservation. An inner level cannot undo this key."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.sending(s.AlwaysSend6, true) }),
 	},

@@ -14,7 +14,7 @@ import (
 const fabricPage = "fabric.md"
 
 // TestRecipe_Fabric plays the example and the jobs of fabric.md behind a pair of leaves that both relay. Each
-// VLAN is one bridge, without VXLAN.
+// VLAN is one bridge. The test has no VXLAN, VRFs, bonds, option 79 or router advertisements.
 func TestRecipe_Fabric(t *testing.T) {
 	example := readFile(t, "../../ops/deploy/fabric.yaml")
 	bare := regexp.MustCompile(`(?m)^ *#.*\n`).ReplaceAllString(example, "")
