@@ -295,7 +295,11 @@ MANUFACTURER comes from the IEEE's registry. A hardware address that is marked (
 has no manufacturer, and may change. The command needs no quorum.
 
 If --limit cuts the table short, and some devices are inactive, the default order is
-by state. In JSON and YAML, the default order is always by name.`,
+by state. In JSON and YAML, the default order is always by name.
+
+A device has one name: the name of its reservation, or else its reserved host name, or
+else the name that it has sent. While the node that answered the device is stopped, the
+name that it has sent is shown as converted for the DNS.`,
 		Example: "  dhcpctl device list --state without-address\n" +
 			"  dhcpctl device list --subnet 10.67.0.0/16 --sort last-time --reverse",
 		Args: cli.Exactly(),
@@ -437,7 +441,10 @@ func deviceReserve(inv *invocation.Invocation) *cobra.Command {
 		Short: "Reserve or label several devices at once",
 		Long: `Give each device a reservation, unless it has one, and add labels to these reservations.
 A device keeps its address. A device without an address gets a free one of its subnet.
-NAME is the whole name, the address or the hardware address of a device.`,
+NAME is the whole name, the address or the hardware address of a device.
+
+If a value contains a comma, put double quotes around the whole label, as in
+--label '"dn=ou=lab,dc=example"'.`,
 		Example: "  dhcpctl device reserve printer 02:67:00:00:00:09 --label floor=2",
 		Args: func(c *cobra.Command, args []string) error {
 			return cli.Exactly("NAME")(c, args[:min(len(args), 1)])

@@ -146,7 +146,11 @@ func userUpdate(inv *invocation.Invocation) *cobra.Command {
 		Short: "Change an account",
 		Long: `Change the role, the subnets or the status of an account. Only the fields for which you
 give a flag are changed. --disabled takes effect at once: the account's logins, tokens and
-certificates are refused.`,
+certificates are refused.
+
+After you raise the role, the user must log in again, because a login keeps the role that
+it began with. A restriction to a subnet keeps its range of addresses even if the subnet
+gets another mask.`,
 		Example: "  dhcpctl user update ada --role operator\n  dhcpctl user update ada --disabled",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {

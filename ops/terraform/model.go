@@ -33,8 +33,9 @@ var attributes = func() (out []attribute) {
 		"circuit_id": relay, "remote_id": relay, "relay_id": relay,
 	}
 	resource := map[string]string{
-		"subnet":     "The prefix of a configured subnet. Default: that of the address.",
-		"address":    "The reserved address. Default: the cluster chooses a free address.",
+		"subnet": "The prefix of a configured subnet. Default: that of the address.",
+		"address": "The reserved address. Default: the cluster chooses a free address, which the " +
+			"reservation keeps until you change subnet.",
 		"hardware":   "Ethernet addresses of the device.",
 		"client_id":  "Client identifiers: hex digits, or text:NAME.",
 		"duid":       "DUIDs of the device, in hex digits.",

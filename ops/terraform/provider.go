@@ -65,7 +65,9 @@ func (port67) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider
 			"cert":       text("A client certificate instead of a token: a path or PEM text (DHCPCTL_CERT)."),
 			"key":        secret("The private key of the certificate: a path or PEM text (DHCPCTL_KEY)."),
 			"socket":     text("The local socket of a node on this machine, instead of servers (DHCPCTL_SOCKET)."),
-			"context":    text("The name of a connection saved with dhcpctl context (PORT67_CONTEXT)."),
+			"context": text("The name of a connection saved with dhcpctl context (PORT67_CONTEXT). The context " +
+				"supplies the settings that you omit. PORT67_CONTEXT and the default context apply only if " +
+				"neither servers nor a socket are specified."),
 		},
 	}
 }

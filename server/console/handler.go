@@ -20,6 +20,11 @@
 // write the slash as %2F, which the gateway decodes before it chooses a route. "make openapi" validates the
 // file with go-swagger, and calls a node from a client that go-swagger generates.
 //
+// # Messages of other nodes
+//
+// A user who authenticates with a certificate sees only the DHCP messages of the node that serves the
+// console.
+//
 // This package is a shell.
 package console
 

@@ -20,6 +20,17 @@
 //   - Fetching the groups that Entra ID omits from a token: the node would need a permission to read the
 //     directory, and code for one provider. The provider can send fewer groups instead.
 //
+// The cluster assumes that every login to the account "console" comes from a link, and reads the name that is
+// stored with the login as the account that created the link. So no group should be mapped to that account. A
+// person would otherwise have no more rights than an unrelated local account of the same name, and would be
+// locked out while that account is disabled.
+//
+// To make Entra ID send fewer groups, assign the mapped groups to the enterprise application. Then open
+// "Token configuration" in the app registration, and restrict the groups claim to "Groups assigned to the
+// application". These groups must contain the people directly, not through other groups.
+//
+// Logging out of the console does not log the person out of the provider.
+//
 // This package is a shell.
 package sso
 
