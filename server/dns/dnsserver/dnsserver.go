@@ -1,6 +1,8 @@
 // Package dnsserver owns UDP and TCP port 53 on the node's addresses while DNS names for clients are enabled.
 // It does not interpret the messages.
 //
+// The node does not answer at link-local addresses.
+//
 // This package is a shell.
 package dnsserver
 

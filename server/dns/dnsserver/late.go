@@ -22,6 +22,10 @@ import (
 //
 // Silence or SERVFAIL would make all names fail without a quorum. An outdated node sets no secondary server
 // back, because its serial numbers are never higher than those of the majority.
+//
+// Some limits remain. If dnsmasq was using the node that is cut off, it keeps using that node for up to 50
+// queries or 20 s. While no node has a quorum, the reverse lookups of Unbound take 1.2 s or more, and those
+// of unknown IPv6 addresses can time out.
 
 // An outdated node cannot know whether other nodes have a quorum. So it answers late: resolvers then prefer
 // the other nodes, and still get an answer if all nodes are outdated. TCP queries do not wait, because

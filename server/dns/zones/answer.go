@@ -14,6 +14,13 @@
 // The leader composes a NOTIFY message only for the zones whose subnets have a new number, because it holds
 // the lock of the state meanwhile.
 //
+// The zones are not signed, and usually have private addresses, so the resolvers in operations/names.md need
+// exceptions. Without validate-except or domain-insecure, a validating resolver answers SERVFAIL if the
+// parent domain is signed or invented. A delegation without a DS record also avoids that. Without
+// rebind-domain-ok, private-domain or except-from, a protection against DNS rebinding drops the answers.
+// Without local-zone, Unbound answers reverse lookups of private addresses itself. Without an empty list of
+// forwarders, BIND asks its global forwarders.
+//
 // This package is a codec.
 package zones
 
