@@ -42,7 +42,10 @@ Usually one node answers each client, and the other nodes report handled_elsewhe
 --all-nodes shows the messages of all nodes, sorted by time, with a delay of 2 seconds.
 
 The node never waits for the capture. If messages arrive faster than they can be shown,
-some are dropped and counted.`,
+some are dropped and counted.
+
+In the file, each interface name starts with the node's name, as in n1:eth0. The file is
+readable only by its owner. RARP is not captured.`,
 		Example: `  dhcpctl capture --hardware 02:67:00:00:00:01
   dhcpctl capture -w dhcp.pcapng --count 1000
   dhcpctl --context lab capture --node n2 -w - | wireshark -k -i -

@@ -12,6 +12,9 @@ import (
 
 // keaMetrics holds the node's metrics under the names of kea-exporter, so that Kea dashboards keep working
 // after a migration. Labels that have no equivalent in Port67 are omitted. The ID of a subnet is its prefix.
+//
+// An address counts as assigned while no other client can get it, even after a release. Allocation failures
+// are not split by subnet.
 type keaMetrics struct {
 	received, sent, failed, assigned, declined, total *prometheus.GaugeVec
 }

@@ -1,6 +1,9 @@
 // Package traces sends a sample of the exchanges to an OpenTelemetry collector, each with the time that it
 // spent on committing and sending. It wraps the interfaces of package server, which does not depend on it.
 //
+// The exporter honours the environment variables OTEL_EXPORTER_OTLP_HEADERS and
+// OTEL_EXPORTER_OTLP_CERTIFICATE.
+//
 // This package is a shell.
 package traces
 

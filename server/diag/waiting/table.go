@@ -30,6 +30,12 @@
 // clients hides no device that already keeps asking. The table is not replicated, because forged messages
 // must not write to the log.
 //
+// Limits: hosts that get a new lease every few seconds look like lost ACKs. Devices that always miss their
+// first offer look like lost replies of the leader, until the leader serves another client on their link.
+// Messages that a node drops before it parses them never reach the table. DHCPv6 clients pause for up to an
+// hour between their attempts, so the alarm about an outage can end during such a pause. That can happen once
+// the outage has lasted for half an hour, or for three minutes if the clients use rapid commit.
+//
 // This package is a spine.
 package waiting
 
