@@ -16,6 +16,11 @@
 // and forwarding are left to other programs. Lines contain the whole option 82, but not the relay agent's
 // address, which leases do not store. A file never contains lines from a later day (UTC) than its name says.
 //
+// If several nodes answer the same renewal, the log can have one line for each of them. A client that returns
+// during its booking is logged as renewed, even if its lease had ended. The line of a lease that was granted
+// without a quorum is recorded nowhere else. It is lost if the node crashes before it has written the line,
+// or restarts while the lease log is paused.
+//
 // This package is a shell.
 package leaselog
 

@@ -11,6 +11,11 @@ import (
 )
 
 // line is the content of one line, with the field names of the admin API. All times are UTC.
+//
+// TimeReckoned is set if the node learned of the event later, and estimated the time. StartTime and
+// BookedTime are the start and the end of the booking, and LeaseTime is the lease time that the client
+// received. VendorClass has the first 64 octets, as text or as hex:…. Hostname has the form that is valid in
+// the DNS. Author is the operator who caused the event.
 type line struct {
 	Time         time.Time  `json:"time"`
 	TimeReckoned bool       `json:"time_reckoned,omitempty"`

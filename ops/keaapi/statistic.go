@@ -213,7 +213,7 @@ func (s *server) figures(ctx context.Context, q *query) (map[string]int64, error
 }
 
 // figureNames returns Kea's statistic names for one IP version. received is keyed by our message types, and
-// sent by the results of outcome.ReplyOf.
+// sent by the results of outcome.ReplyOf. pkt6-reply-sent omits the replies to RELEASE and DECLINE.
 func figureNames(v6 bool) (received, sent map[string]string) {
 	if v6 {
 		return map[string]string{

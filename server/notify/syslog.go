@@ -49,6 +49,9 @@ const (
 // Syslog has no acknowledgements, and data that arrives while the server closes the connection is lost.
 // Therefore events count as sent when TCP has acknowledged all octets and the connection is still
 // established.
+//
+// The start of an alarm has the severity warning, and its end has the severity notice. The host name is the
+// name of the sending node; syslog-ng shows this name if it has keep-hostname(yes).
 type syslog struct {
 	target  config.Target
 	address string

@@ -6,6 +6,10 @@
 // booking is extended, and the end of a booking is not logged. So only an upper bound is known for how long a
 // client held an address: the end of the booking.
 //
+// If several relay agents forward the same message, the history has one event, with the relay agent
+// information of the first copy. But a copy that arrives a second or more after the first copy extends the
+// booking, and is recorded as a renewal.
+//
 // This package is pure.
 package history
 
