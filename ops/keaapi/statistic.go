@@ -217,19 +217,19 @@ func (s *server) figures(ctx context.Context, q *query) (map[string]int64, error
 func figureNames(v6 bool) (received, sent map[string]string) {
 	if v6 {
 		return map[string]string{
-				"solicit": "pkt6-solicit-received", "request": "pkt6-request-received", "renew": "pkt6-renew-received",
-				"rebind": "pkt6-rebind-received", "release": "pkt6-release-received",
-				"decline": "pkt6-decline-received", "information_request": "pkt6-infrequest-received",
-			}, map[string]string{
-				"offer": "pkt6-advertise-sent", "ack": "pkt6-reply-sent", "nak": "pkt6-reply-sent",
-			}
+			"solicit": "pkt6-solicit-received", "request": "pkt6-request-received", "renew": "pkt6-renew-received",
+			"rebind": "pkt6-rebind-received", "release": "pkt6-release-received",
+			"decline": "pkt6-decline-received", "information_request": "pkt6-infrequest-received",
+		}, map[string]string{
+			"offer": "pkt6-advertise-sent", "ack": "pkt6-reply-sent", "nak": "pkt6-reply-sent",
+		}
 	}
 	return map[string]string{
-			"discover": "pkt4-discover-received", "request": "pkt4-request-received",
-			"decline": "pkt4-decline-received", "release": "pkt4-release-received", "inform": "pkt4-inform-received",
-		}, map[string]string{
-			"offer": "pkt4-offer-sent", "ack": "pkt4-ack-sent", "nak": "pkt4-nak-sent",
-		}
+		"discover": "pkt4-discover-received", "request": "pkt4-request-received",
+		"decline": "pkt4-decline-received", "release": "pkt4-release-received", "inform": "pkt4-inform-received",
+	}, map[string]string{
+		"offer": "pkt4-offer-sent", "ack": "pkt4-ack-sent", "nak": "pkt4-nak-sent",
+	}
 }
 
 // messages counts the messages of one IP version under Kea's statistic names.

@@ -9,7 +9,7 @@ import (
 // This file runs tests in virtual time, in a bubble of testing/synctest, without crashing the race
 // detector.
 //
-// In Go 1.26 all timers of a bubble share one context of the race detector. If two threads fire such timers
+// All timers of a bubble share one context of the race detector. If two threads fire such timers
 // at the same moment, they corrupt the context, and the process ends with "ThreadSanitizer: CHECK failed" (Go
 // issue 78156). With one processor, only one timer fires at a time. The race detector still finds data races,
 // because it compares the order of memory accesses and not their times.
