@@ -210,7 +210,7 @@ func addForecasts(p *output.Pairs, d *adminv1.Device) (subnets []string) {
 			p.Add("would get now", "unknown: "+f.GetError())
 		case x == nil:
 		case x.GetAddress() != "":
-			p.Add("would get now", x.GetReply()+" of "+x.GetAddress())
+			p.Add("would get now", x.GetReply()+" of "+describeAssigned(x))
 			p.Add("boot file", x.GetBootFile())
 		case x.GetOutcome() == x.GetLastMessage().GetOutcome():
 			p.Add("would get now", "nothing, for the same reason")

@@ -260,7 +260,7 @@ func describeAnswer(x *adminv1.ExplainResponse) string {
 	}
 	text := x.GetReply()
 	if x.GetAddress() != "" {
-		text += " of " + x.GetAddress()
+		text += " of " + describeAssigned(x)
 	}
 	if x.GetLeaseTime() != nil {
 		text += " for " + output.Span(x.GetLeaseTime())
@@ -270,6 +270,14 @@ func describeAnswer(x *adminv1.ExplainResponse) string {
 		text += fmt.Sprintf(" of at most %d", x.GetSizeMax())
 	}
 	return text + ", to " + x.GetDestination()
+}
+
+// describeAssigned returns the address and the delegated prefix that the client would get.
+func describeAssigned(x *adminv1.ExplainResponse) string {
+	if x.GetPrefix() == "" {
+		return x.GetAddress()
+	}
+	return x.GetAddress() + " and " + x.GetPrefix()
 }
 
 // explanationTables returns the tables of an explanation.

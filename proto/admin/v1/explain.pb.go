@@ -362,8 +362,10 @@ type ExplainResponse struct {
 	// reply is the type of the reply, such as OFFER, ACK, NAK, BOOTREPLY or ADVERTISE; empty if the client gets
 	// no answer.
 	Reply string `protobuf:"bytes,7,opt,name=reply,proto3" json:"reply,omitempty"`
-	// address is the address that the client would get.
+	// address is the address that the client would get, or its delegated prefix if it would get only a prefix.
 	Address string `protobuf:"bytes,8,opt,name=address,proto3" json:"address,omitempty"`
+	// prefix is the delegated prefix that the client would get in addition to an address.
+	Prefix string `protobuf:"bytes,24,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// lease_time is the lease time that the client would get. It is unset if the client would get no lease or
 	// an infinite lease.
 	LeaseTime *durationpb.Duration `protobuf:"bytes,9,opt,name=lease_time,json=leaseTime,proto3" json:"lease_time,omitempty"`
@@ -486,6 +488,13 @@ func (x *ExplainResponse) GetReply() string {
 func (x *ExplainResponse) GetAddress() string {
 	if x != nil {
 		return x.Address
+	}
+	return ""
+}
+
+func (x *ExplainResponse) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
 	}
 	return ""
 }
@@ -995,7 +1004,7 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\r_architecture\"9\n" +
 	"\rExplainOption\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xe3\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xfb\a\n" +
 	"\x0fExplainResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
@@ -1005,7 +1014,8 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\x0eoutcome_remedy\x18\x06 \x01(\tR\routcomeRemedy\x12*\n" +
 	"\x0eoutcome_advice\x18\x17 \x01(\tH\x00R\routcomeAdvice\x88\x01\x01\x12\x14\n" +
 	"\x05reply\x18\a \x01(\tR\x05reply\x12\x18\n" +
-	"\aaddress\x18\b \x01(\tR\aaddress\x128\n" +
+	"\aaddress\x18\b \x01(\tR\aaddress\x12\x16\n" +
+	"\x06prefix\x18\x18 \x01(\tR\x06prefix\x128\n" +
 	"\n" +
 	"lease_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\tleaseTime\x12 \n" +
 	"\vdestination\x18\n" +

@@ -89,8 +89,17 @@ func TestDevice_Forecasts(t *testing.T) {
 	if r := c.Apply(admintest.Bind6(onlyPrefix, "2001:db8:1000:cd00::/56"))[0]; r.Refusal != storage.Granted {
 		t.Fatal(r.Refusal, r.Detail)
 	}
+	for _, r := range c.Apply(
+		admintest.Bind6(storage.Client{Key: lease.AddressesKey(3, admintest.DUID(11))}, "2001:db8:67::b/128"),
+		admintest.Bind6(storage.Client{Key: lease.PrefixesKey(3, admintest.DUID(11))}, "2001:db8:1000:ef00::/56"),
+	) {
+		if r.Refusal != storage.Granted {
+			t.Fatal(r.Refusal, r.Detail)
+		}
+	}
 	api := adminv1.NewDeviceServiceClient(admintest.ConnectRemembering(t, c))
 	for _, tt := range []struct{ search, link, want, sent string }{
+		{"duid:0003000102670000000b", "", `^2001:db8:67::/64 false 2001:db8:67::b and 2001:db8:1000:ef00::/56; $`, ""},
 		{"laptop", "", `^10.67.0.0/16 false 10.67.1.5; 2001:db8:67::/64 false 2001:db8:67::5; $`, ""},
 		{"router", "", `^2001:db8:67::/64 false 2001:db8:67::8; $`, ""},
 		{"router", "2001:db8:67::/64", `^2001:db8:67::/64 false 2001:db8:67::8; $`, ""},
@@ -108,7 +117,11 @@ func TestDevice_Forecasts(t *testing.T) {
 		}
 		got, sent := "", ""
 		for _, f := range resp.GetDevices()[0].GetForecasts() {
-			got += fmt.Sprintf("%s %t %s%s; ", f.GetSubnet(), f.GetGuessed(), f.GetExplanation().GetAddress(), f.GetError())
+			assigned := f.GetExplanation().GetAddress()
+			if prefix := f.GetExplanation().GetPrefix(); prefix != "" {
+				assigned += " and " + prefix
+			}
+			got += fmt.Sprintf("%s %t %s%s; ", f.GetSubnet(), f.GetGuessed(), assigned, f.GetError())
 			sent += f.GetExplanation().GetPacket()
 		}
 		if !regexp.MustCompile(tt.want).MatchString(got) || !strings.Contains(sent, tt.sent) {

@@ -499,8 +499,13 @@ func explanationOf6(x *explain.OfIPv6) *adminv1.ExplainResponse {
 		out.Steps = append(out.Steps, &adminv1.ExplainStep{Topic: limitTopic, Text: text})
 	}
 	out.BootFile = bootFile6(x)
-	var told lease.Seconds
-	if out.Address, told = x.Lease(); told != 0 && told != lease.Infinite {
+	address, told := x.Lease(dhcp6.IANA)
+	prefix, toldPrefix := x.Lease(dhcp6.IAPD)
+	if address == "" {
+		address, told, prefix = prefix, toldPrefix, ""
+	}
+	out.Address, out.Prefix = address, prefix
+	if told != 0 && told != lease.Infinite {
 		out.LeaseTime = api.SecondsOf(told)
 	}
 	return out

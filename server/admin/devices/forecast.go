@@ -46,7 +46,10 @@ func (d *device) question(ipv6 bool, link string) (*adminv1.ExplainRequest, *adm
 	req.Iaid, _ = l.Client.IAID()
 	i := slices.IndexFunc(d.last, func(m *api.LastMessage) bool { return m.IsIPv6() == ipv6 })
 	// A last message is repeated only if the request says nothing but who the client is.
-	req.Delegation = ipv6 && l.Client.IsForPrefixes() && (i < 0 || link != "")
+	req.Delegation = ipv6 && (i < 0 || link != "") && slices.ContainsFunc(d.has, func(held lease.Lease) bool {
+		iaid, _ := held.Client.IAID()
+		return held.Client.IsForPrefixes() && iaid == req.GetIaid()
+	})
 	if i >= 0 {
 		l.Client, l.CHAddr, f.Subnet = d.last[i].Client, d.last[i].Hardware, d.out.GetLastMessages()[i].GetSubnet()
 	} else if !l.Addr.IsValid() {

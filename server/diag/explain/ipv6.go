@@ -139,12 +139,12 @@ func reserved(r *config.CompiledReservation) string {
 	return strings.Join(parts, " and ")
 }
 
-// Lease returns the first address or prefix that the reply assigns, and its valid lifetime. It returns "" if
-// the reply assigns nothing.
-func (x *OfIPv6) Lease() (string, lease.Seconds) {
-	for i := range x.Reply.IAs {
-		for _, l := range x.Reply.IAs[i].Leases {
-			if l.Valid > 0 {
+// Lease returns the first address or prefix that the reply assigns in an identity association of one kind,
+// and its valid lifetime. It returns "" if the reply assigns none.
+func (x *OfIPv6) Lease(kind dhcp6.Kind) (string, lease.Seconds) {
+	for _, ia := range x.Reply.IAs {
+		for _, l := range ia.Leases {
+			if ia.Kind == kind && l.Valid > 0 {
 				return lease.FormatUnit(l.Addr, l.Bits), lease.Seconds(l.Valid)
 			}
 		}
