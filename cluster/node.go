@@ -101,8 +101,8 @@ func newNode(o Options) *Node {
 	timing := o.Timing.withDefaults()
 	n := &Node{
 		localNode: &localNode{
-			process: uuid.NewV4().String(), info: o.Node, timing: timing, machineClock: o.Clock, observer: o.observer(),
-			answeredTotal: o.Answered, lifecycle: newLifecycle(),
+			process: uuid.NewV4().String(), info: o.Node, timing: timing, machineClock: o.Clock,
+			observer: o.observer(), answeredTotal: o.Answered, lifecycle: newLifecycle(),
 			clientCondition: o.Condition,
 		},
 		raft:    &raftNode{leaderCh: make(chan bool, 16)},

@@ -77,7 +77,8 @@ adopt-unknown: off
 nak-offlink-renew: off
 
 # Assign no IPv4 address to clients that can work without one, even if addresses are free. Such clients request the
-# option `v6-only-preferred`, which must be set at this level or above. Default: off. (RFC 8925 §3.3)
+# option `v6-only-preferred`, which must be set at this level or above. Clients treat values below 300 as 300.
+# Default: off. (RFC 8925 §3.3)
 ipv6-only: off
 
 # If a client asks for rapid commit, answer its DISCOVER with an ACK, without OFFER and REQUEST. Use this only on
@@ -164,7 +165,10 @@ bootp:
 #   lease from a pool is never deleted. Levels: top, shared network, subnet. Default: off.
 # one-lease-per-client: When a client is bound in a new subnet, release its addresses in other subnets. If the
 #   subnets are on two links, both links need this setting. The old addresses stay booked until their bookings end,
-#   except with `early-reuse`. Levels: top, shared network, subnet. Default: off.
+#   except with `early-reuse`. With `early-reuse`, a device that returns to its first link without sending a DHCP
+#   request may use an address that now belongs to another client. Leave this off if the same identifier is used in
+#   two places at once, for example by a host with two network cards, because each renewal would release the other
+#   lease. Levels: top, shared network, subnet. Default: off.
 identity: {match: strict, firmware-handover: on, card-handover: off, old-device-gone: off, one-lease-per-client: off}
 
 # The DNS names of clients.
@@ -294,7 +298,9 @@ by-class:
 # factor: The length of a booking, as a multiple of the lease time. As the usage of a pool rises from 60% to 85%,
 #   the factor for that pool falls to 1. If you omit this key, the factor is at most 2, and a further limit applies
 #   in pools that are more than a tenth full. There, a booking is no longer than the time for which the client has
-#   had its address, but is at least the lease time. Allowed: between 1 and 10.
+#   had its address, but is at least the lease time. If you set this key, even to 2, new clients get the full
+#   booking at once, so the pools need more addresses. A large factor is no substitute for long leases, because a
+#   booking helps only while a node is running. Allowed: between 1 and 10.
 # grace: The grace period: how long an address remains unavailable to other clients after its booking has ended.
 #   Give a duration, a percentage of the booking, or both. The grace period allows for clock errors. Allowed: from
 #   10s to 24h, and from 1% to 100%. Default: 120s + 1%.
@@ -454,7 +460,8 @@ relays:
 #
 # discover-per-circuit: The maximum rate of DISCOVER and INFORM messages per circuit-id of a relay agent
 #   (RFC 3046 §3.1). If each circuit is a switch port, `10/s burst 20` is enough. A circuit can also be a whole
-#   network, so this limit is off by default. Allowed: at most 1000000/s. Default: off.
+#   network, so this limit is off by default. The limit is checked before `relay-trust`, so it uses option 82 even
+#   from untrusted senders. Allowed: at most 1000000/s. Default: off.
 # discover-per-relay: The maximum rate of DISCOVER and INFORM messages per relay agent. If this key is not set, a
 #   DISCOVER counts towards the limit only until its client accepts the offer. Allowed: at most 1000000/s.
 #   Default: 5000/s burst 50000.
@@ -471,7 +478,10 @@ relays:
 #   circuit-id and, if present, its remote-id. The limit applies to the whole cluster, not to each node. An address
 #   counts towards the limit until its booking ends, even after a release, except with `early-reuse`. A client that
 #   would exceed the limit is refused. The limit does not apply to reserved addresses, or to an address that is
-#   still booked for the client. Allowed: at most 1000000. Default: off. (RFC 3046 §3.1)
+#   still booked for the client. After you set the limit, counting the existing leases takes a few seconds per
+#   100,000 leases. If you replace a pool, the bookings in the old pool can still count, so raise the limit until
+#   they have ended. If several relay agents on a link use the same circuit-ids, configure the agents to send a
+#   remote-id. Allowed: at most 1000000. Default: off. (RFC 3046 §3.1)
 # bindings-per-remote-id: The maximum number of addresses per remote-id, across all links. The addresses are counted
 #   in the same way as for `limits.bindings-per-circuit`. Allowed: at most 1000000. Default: off. (RFC 3046 §3.2)
 limits:
@@ -554,13 +564,16 @@ boot-all-subnets: off
 # name: The name of the class. To give one value of the template `NAME` its own settings, add a class named
 #   `NAME:VALUE` without an expression. Required.
 # test: A CEL expression that is true for the clients of the class. Use `member("NAME")` to refer to a class that is
-#   defined earlier. See docs/operations/classes.md.
+#   defined earlier. See docs/operations/classes.md. An expression can be at most 4096 bytes long. `member("known")`
+#   is false for a client whose reservation names a class.
 # template: A CEL expression that yields a text for each client. The client is then in this class and in the class
 #   `NAME:VALUE`. A value may consist of at most 64 printable ASCII characters; an empty value yields no class.
-# ignore: Do not answer the clients of the class. Default: off.
+# ignore: Do not answer the clients of the class. Their RELEASE and DECLINE messages are still accepted.
+#   Default: off.
 # limit: The maximum number of addresses that the clients of the class may hold together, counted like
 #   `limits.bindings-per-circuit`. For a template the limit applies to each value, and a value can have its own
-#   limit. Allowed: at most 1000000. Default: off.
+#   limit. After you set the limit, an existing lease is counted the next time that a message from its client is
+#   written to the Raft log. Allowed: at most 1000000. Default: off.
 classes:
   - name: phones
     test: pkt.option("vendor-class-identifier").startsWith("acme-phone")
@@ -629,7 +642,9 @@ subnets:
     # Node interfaces whose clients belong to this subnet, even if the interface has no address in the subnet. If
     # several subnets list an interface, a client belongs to the first subnet that admits the client's classes.
     # However, a client that has a reserved address, or requests its previous address, belongs to the subnet of that
-    # address. By default, clients belong to the subnet that contains the interface's address.
+    # address. By default, clients belong to the subnet that contains the interface's address. If the node has no
+    # address in the subnet, clients send their renewals through a router. Clients that cannot reach the node in
+    # this way get no answer until they rebind.
     interfaces: [eth0]
 
     # The server identifier (option 54) that all nodes use for this subnet, and to which clients send renewals. The
@@ -781,7 +796,9 @@ reservations:
 # The identifiers by which reservations are matched, most important first. If two reservations match a client, the
 # one with the earlier identifier applies. A place with several identifiers has the rank of its earliest identifier,
 # and takes precedence over a place of the same rank with fewer identifiers. Identifiers that are not listed are
-# ignored, and no reservation may use them. Default: [class, circuit-id, remote-id, relay-id, client-id, hardware].
+# ignored, and no reservation in the file may use them. Reservations outside the file can still use such an
+# identifier, but they have the lowest precedence. If an address or a device is reserved both in and outside the
+# file, the file takes precedence. Default: [class, circuit-id, remote-id, relay-id, client-id, hardware].
 reservation-identifiers: [class, circuit-id, remote-id, relay-id, client-id, hardware]
 
 # Whether the reservations at the top of the file apply. These reservations apply on a whole link if they are
@@ -813,7 +830,7 @@ reservations-in-subnet: on
 # always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
 #   `preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. With
 #   `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else the `hostname` of
-#   its reservation. (RFC 9915 §18.3)
+#   its reservation. An inner level cannot undo this key. (RFC 9915 §18.3)
 # never-send6: IPv6 only. DHCPv6 options that are never sent, even if the client requests them. (RFC 9915 §18.3)
 # server-duids: IPv6 only. DUIDs of the servers that this cluster replaces, so that the cluster answers messages
 #   that are addressed to those servers. New clients get the first DUID. Default: the cluster's own DUID.
