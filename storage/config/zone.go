@@ -372,8 +372,8 @@ var zoneKeys = []Entry[DNSZone]{
 		Key: Key{Name: "conflict", Default: string(ConflictNewest), Source: "RFC 4703 §5.3",
 			Text: "Which existing names a client may take over. `newest`: names that any DHCP server has " +
 				"written. `first`: only the client's own names. `overwrite`: all names except aliases " +
-				"(CNAME), including names that were entered manually. With `dhcid: off`, `newest` and " +
-				"`first` replace only records that the cluster has written."},
+				"(CNAME), including names that were entered manually. If `dhcid` is off, the values " +
+				"`newest` and `first` replace only records that the cluster has written."},
 		field: plain(oneOf(ConflictNewest, ConflictFirst, ConflictOverwrite),
 			func(z *DNSZone) *Conflict { return &z.Conflict }),
 	},
