@@ -39,7 +39,7 @@ func alarmList(inv *invocation.Invocation) *cobra.Command {
 
   critical  devices get no address or a wrong address now
   warning   devices get addresses, but the service is at risk or incomplete
-  notice    at most a few devices are affected, which the configuration does not provide for
+  notice    affects at most a few devices, and none that the configuration is meant to serve
   muted     an operator has muted the alarm, so it does not count for the verdict
 
 DEVICES is the number of devices that have got no address, or - if it is unknown. An AGE
@@ -136,9 +136,9 @@ func alarmHistory(inv *invocation.Invocation) *cobra.Command {
 		Long: `List the alarms and the changes of the leader, the latest first. The nodes remember them
 for 90 days, including the times without a quorum. The command needs no quorum.
 
-An alarm that returned within an hour is one entry. TIMES counts its beginnings, and FOR is
-the total time for which it was active. DEVICES is the highest number of devices that got
-no address. SEEN BY names the nodes that found the problem.`,
+An alarm that returned within an hour is one entry. TIMES is how often it was raised, and
+FOR is the total time for which it was active. DEVICES is the highest number of devices
+that got no address. SEEN BY names the nodes that found the problem.`,
 		Example: "  dhcpctl alarm history\n  dhcpctl alarm history --since 18:00 -o wide", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			req, all := &adminv1.ListAlarmHistoryRequest{PageSize: 2000}, &adminv1.ListAlarmHistoryResponse{}
@@ -193,7 +193,7 @@ func alarmMute(inv *invocation.Invocation) *cobra.Command {
 		Use: "mute ALARM", Short: "Keep a known problem out of the verdict for a limited time",
 		Long: `Keep a known problem out of the verdict, the checks and the alerts for a limited time.
 ALARM is the subject of an active alarm, or its kind if only one alarm has that kind.
-dhcpctl alarm list -o wide shows both; the subject begins the column DETAILS.
+dhcpctl alarm list -o wide shows both; the column DETAILS begins with the subject.
 
 The alarm stays visible as muted, and so do the alarms that only follow from it. It returns
 when the time is over, or when it becomes more severe than it was when you muted it. The

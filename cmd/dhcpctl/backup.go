@@ -323,13 +323,13 @@ func clusterRecoveryEnd(inv *invocation.Invocation) *cobra.Command {
 		Use:   "end",
 		Short: "Let new clients get addresses during a recovery",
 		Long: `End the recovery after a restore or a take-over, so that new clients get addresses at
-once. Without this command, each pool opens when all leases have expired that the cluster
-may not know; dhcpctl cluster status shows the time. Clients keep the leases that the
-cluster knows in either case.
+once. Without this command, each pool opens when any leases unknown to the cluster must
+have expired; dhcpctl cluster status shows the time. In either case, clients keep the
+leases that the cluster knows.
 
 Ending the recovery is safe if this cluster knows every address that is in use, for
-example because all devices were off or all have renewed since it began. Otherwise
-two devices may get the same address.
+example because all devices were off or all have renewed since the recovery began.
+Otherwise two devices may get the same address.
 
 With --probe, the cluster first checks each IPv4 address with ARP and ping, even if
 probing is off in the configuration, and does not assign the address if a device

@@ -34,8 +34,8 @@ a class to the configuration, and shows the same preview as dhcpctl config apply
 NAME is a hardware address in any notation, duid: followed by a DUID, or the whole name
 or the address of a known device. To change the reason, block the device again.
 
-The device can use a running lease until the lease ends. The block stays when a file
-without it is applied, unless you have copied its class into such a file before.`,
+The device can use its current lease until the lease ends. Applying a file that lacks the
+block's class does not remove the block, unless you had copied that class into your file.`,
 		Example: "  dhcpctl block add 02-67-00-00-0A-BC --reason 'unknown router in room 12'",
 	})
 	c.Flags().StringVar(&req.Reason, "reason", "", "why the device is blocked, shown by block list")

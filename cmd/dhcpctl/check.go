@@ -151,9 +151,9 @@ func checkPools(inv *invocation.Invocation) *cobra.Command {
 		Long: `Check how full the IPv4, IPv6 and prefix pools are. The result names the fullest pools.
 An address counts as used if no other client can get it now. A pool counts as 100% full
 if its new clients get no address for any reason other than a recovery after a restore.
-The state is at least that of the alarms about pools. A full pool whose alarm is muted does
-not count, and a pool of one address counts only while a device waits or its address
-is in quarantine.
+The state is at least as severe as the alarms about pools. A full pool whose alarm is
+muted does not count. A pool of one address counts only while a device waits for that
+address, or the address is in quarantine.
 
 The node that answers uses its local copy of the data, so the check works even without a
 quorum.`,

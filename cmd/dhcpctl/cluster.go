@@ -252,8 +252,8 @@ func clusterTransfer(inv *invocation.Invocation) *cobra.Command {
 		Use:   "transfer [NODE]",
 		Short: "Make another node the leader",
 		Long: `Make NODE the leader. Without NODE, the best suited follower becomes the leader.
-Clients are not affected. A witness, a drained node, and a node that reaches fewer nodes
-than another pass the leadership on again.`,
+Clients are not affected. The new leader passes the leadership on again if it is a
+witness, is drained, or reaches fewer nodes than another node does.`,
 		Example: "  dhcpctl cluster transfer\n  dhcpctl cluster transfer n2",
 		Args:    cli.Between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -208,11 +208,12 @@ func configApply(inv *invocation.Invocation) *cobra.Command {
 config diff. dhcpctl asks for confirmation if a client may lose its address, or if the
 file would undo changes that others have made since it was written. In a script, add
 --yes to confirm. Without --yes, a script fails if the file would undo a change that
-another account has made since your last file. It undoes other listed changes with a
-warning, unless you add --protect or the file names its revision.
+another account has made since you last applied a file. Other changes that the preview
+lists are undone with a warning. If you add --protect or the file names its revision,
+these changes also make the script fail.
 
---dry-run asks for no confirmation, so it can exit with 0 where a script needs --yes.
-To test whether clients would notice the file, use dhcpctl config diff --exit-code.
+--dry-run asks for no confirmation, so it can exit with 0 even if the real run would need
+--yes. To test whether clients would notice the file, use dhcpctl config diff --exit-code.
 Without a terminal, the exit code is 2 if the file needs confirmation. It is 1 if the
 file is refused, or if it would undo protected changes by others.
 
@@ -231,7 +232,8 @@ with --expect-revision, or else the last file that your account has applied.`,
 		},
 	}
 	e.AddTo(c.Flags())
-	configchange.AddProtectFlag(c, "without a terminal, also fail for your own edits and unknown authors")
+	configchange.AddProtectFlag(c,
+		"without a terminal, also refuse to undo changes by you or unknown authors")
 	return inv.Asks(c)
 }
 
@@ -279,9 +281,9 @@ func configRollback(inv *invocation.Invocation) *cobra.Command {
 		Short: "Apply an earlier revision again",
 		Long: `Apply an earlier revision again, as a new revision, and show what it changes. dhcpctl
 asks for confirmation if a client may lose its address, or if the rollback would undo
-changes that others have made since that revision. In a script, add --yes to confirm. A
-script undoes changes by others with a warning, unless you add --protect. dhcpctl config
-history lists the revisions.
+changes that others have made since that revision. In a script, add --yes to confirm.
+Without a terminal, changes by others are undone with a warning, unless you add --protect.
+dhcpctl config history lists the revisions.
 
 A rollback does not change or restore reservations outside the configuration file.`,
 		Example: "  dhcpctl config history\n  dhcpctl config rollback 3",

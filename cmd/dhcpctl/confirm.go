@@ -16,16 +16,16 @@ func clusterRecoveryConfirm(inv *invocation.Invocation) *cobra.Command {
 	c := inv.Asks(&cobra.Command{
 		Use:   "confirm",
 		Short: "Release the credentials or labels that a restore has withheld",
-		Long: `Release what a restore has withheld, because it may have been withdrawn after the backup.
-With --dry-run, the command only lists what waits.
+		Long: `Release the credentials or labels that a restore has withheld in case they were withdrawn
+after the backup. With --dry-run, the command only lists them.
 
 With --credentials, the passwords and tokens of the restored administrators work again,
 and so does single sign-on to their accounts. First disable the accounts and revoke the
-tokens that were withdrawn after the backup. This works only on the local socket.
+tokens that were withdrawn after the backup. --credentials works only on the local socket.
 
 With --labels, boot scripts read the labels of all restored reservations again. First
-remove the labels that were removed after the backup, because an old label can install a
-machine a second time.`,
+remove the labels that were removed after the backup, because an old label can cause a
+machine to be reinstalled.`,
 		Example: `  dhcpctl cluster recovery confirm --credentials --labels --dry-run
   dhcpctl cluster recovery confirm --credentials`,
 		Args: cli.Exactly(),

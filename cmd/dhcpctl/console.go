@@ -22,8 +22,9 @@ within ten minutes. Anybody who has the link can use it, so do not share it.
 Without ACCOUNT, the link is for the account named console, which is an administrator
 without a password. That account is created if it does not exist.
 
-The link and its login end with your own account, and never have more rights than your
-account has. This does not apply to a link that you create over the local socket.
+The link and its login are valid only as long as your own account is, and never have more
+rights than your account has. These limits do not apply to a link that you create over the
+local socket.
 
 Without a quorum, nobody can log in to an account. Run the command as root on a node,
 without ACCOUNT: the link then opens a read-only view of that node for four hours.`,

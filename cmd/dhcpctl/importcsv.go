@@ -43,21 +43,22 @@ the table has no column are not changed, and reservations that are not in the ta
 kept. An empty cell removes the value, except for the address and the subnet. If a step
 fails, import the table again.
 
-The output of dhcpctl lease list -o csv reserves the current address of each device. A
-reservation with a delegated prefix is added to the configuration file.
+To reserve the current address of each device, import the output of dhcpctl lease list
+-o csv. A reservation with a delegated prefix is added to the configuration file.
 
 If rows are refused, dhcpctl asks for confirmation before it imports the other rows. In
 a script, add --yes to confirm, or --strict to fail.
 
---old-device-gone covers only the rows that add a reservation, or give one another address
-or device. For other blocked rows, the output names the command that frees the address.
-Only the rows that the import adds or changes count for the exit code 5.
+--old-device-gone covers only the rows that add a reservation, or change the address or
+device of a reservation. For other blocked rows, the output names the command that frees
+the address. Only the rows that the import adds or changes count for the exit code 5.
 
-With --source, the table is the complete list of that source's reservations, so missing
-reservations and columns are removed. A row with an address is then never a comment.
-Refused rows need no confirmation, and unchanged rows are never listed. The exit code is 1
-if changes wait for a person, or if the table leaves the source in trouble, as
-when all or many rows are refused. See docs/operations/inventory.md.`
+With --source, the table is the complete list of that source's reservations, so
+reservations and fields that the table lacks are removed. A row with an address is then
+read even if it begins with #. Refused rows need no confirmation, and unchanged rows are
+never listed. The exit code is 1 if changes wait for a person to accept them, or if the
+source still has a problem, for example because all or many rows are refused. See
+docs/operations/inventory.md.`
 
 // importCSV returns the command that imports reservations from a table.
 func importCSV(inv *invocation.Invocation) *cobra.Command {

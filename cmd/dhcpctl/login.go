@@ -54,9 +54,9 @@ dhcpctl asks for the password. Otherwise it prints a link for single sign-on, wh
 open in a browser on this machine. A login lasts twelve hours; to log in again, omit
 ADDRESS. The context is named after the host, unless you give --context.
 
-If the node has a certificate for ADDRESS that this machine or --ca trusts, nothing is
-asked. Otherwise the first contact shows the fingerprint of the cluster's authority.
-Compare it with the output of this command on a node:
+If the node has a certificate for ADDRESS that this machine or --ca trusts, you need not
+confirm it. Otherwise dhcpctl shows the fingerprint of the cluster's authority at the
+first contact. Compare it with the output of this command on a node:
 
   ` + fingerprintCommand,
 		Example: "  dhcpctl login n1.example.org,n2.example.org --user ada\n" +

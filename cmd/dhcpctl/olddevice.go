@@ -23,22 +23,24 @@ const oldDeviceHelp = `An address or a prefix stays booked for its old device, e
 --old-device-gone states that this device is off or was reinstalled. Its lease is then
 deleted as by lease delete --force. If the device has no IPv6 address, it is enough that it
 has taken its new IPv4 address. A DHCPv6 client keeps its old address next to the new one.
-If the statement is wrong, two devices may use one address. --yes does not imply the
-statement.
+If the statement is wrong, two devices may use one address. --yes does not imply
+--old-device-gone.
 
-With --old-device-gone, the exit code is 5 if an address or a prefix of the change stays
-booked for another client. The reservation is stored nevertheless.`
+With --old-device-gone, the exit code is 5 if an address or a prefix that the command
+reserves stays booked for another client. The reservation is stored nevertheless.`
 
 // familiesHelp explains when an update applies to both IP versions of a device.
-const familiesHelp = `An --address in another subnet moves only this reservation there. A new --hardware also
-applies to the reservation of the same card in the other IP version, if KEY is the name of
-both reservations or you give --old-device-gone. The card as KEY also changes both, unless
-only one of them is in the configuration file. With --subnet, only one reservation changes.
+const familiesHelp = `An --address in another subnet moves only this reservation there. A network card can
+have a reservation in each IP version. A new --hardware applies to both reservations if
+KEY is the name of both, or if you give --old-device-gone. If KEY is the card's hardware
+address, both also change, unless only one of them is in the configuration file. With
+--subnet, only one reservation changes.
 
-With a new --hardware, --old-device-gone is about the old card, and frees only its leases.
-Without another change, it is about the client that blocks the address: give that address
-as KEY. It frees the address in the other IP version too if the same old card holds it.
-After a reinstallation with a new DUID, give the IPv6 address as KEY.`
+With a new --hardware, --old-device-gone refers to the old card, and frees only that
+card's leases. If you change nothing else, the flag refers to the client that blocks the
+reserved address: give that address as KEY. If the same old card holds the address in the
+other IP version, that address is freed too. After a reinstallation with a new DUID, give
+the IPv6 address as KEY.`
 
 // oldDevice holds the flags which state that the old device of a reserved address is gone.
 type oldDevice struct {

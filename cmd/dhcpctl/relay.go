@@ -28,8 +28,8 @@ func relayForget(inv *invocation.Invocation) *cobra.Command {
 	return inv.Changes(&cobra.Command{
 		Use:   "forget ADDRESS",
 		Short: "Forget a relay agent that is gone",
-		Long: `Make the nodes forget a relay agent, for example one that was given up, or that
-only a test has used. Otherwise they remember it for seven days. Clients are not affected,
+		Long: `Make the nodes forget a relay agent, for example an agent that was retired, or was used
+only in a test. Otherwise they remember it for seven days. Clients are not affected,
 and the next message of the agent adds it again.
 
 For DHCPv6, give a link address or a source address. The nodes forget all agents with

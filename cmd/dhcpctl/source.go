@@ -16,7 +16,7 @@ import (
 // sourceNoun returns the commands for reservation sources.
 func sourceNoun(inv *invocation.Invocation) *cobra.Command {
 	return cli.Noun("source", "Show and control the inventories that own reservations",
-		`Show and control the inventories whose tables the reservations follow
+		`Show and control the inventories from whose tables the cluster takes reservations
 (reservation-sources in the configuration). See docs/operations/inventory.md.`,
 		sourceList(inv), ofSource(inv, sourceShow(inv)),
 		ofSource(inv, sourceSync(inv, &cobra.Command{
@@ -24,16 +24,17 @@ func sourceNoun(inv *invocation.Invocation) *cobra.Command {
 			Long: `Read the URL of a source from the node that dhcpctl is connected to, and apply the table.
 --dry-run shows what each row would change, also while the source is paused.
 
-A row that equals a manual reservation adopts it, and a row that collides with any other
-reservation is refused. If a refused row has neither a valid address nor a valid
-identifier, nothing is removed. The exit code is 1 if changes wait for a person, or if
-the table leaves the source in trouble, as when all or many rows are refused.`,
+If a row equals a manual reservation, the source adopts that reservation. A row that
+collides with any other reservation is refused. If a refused row has neither a valid
+address nor a valid identifier, nothing is removed. The exit code is 1 if changes wait for
+a person to accept them, or if the source still has a problem, for example because all or
+many rows are refused.`,
 			Example: "  dhcpctl source sync netbox --dry-run", Args: cli.Exactly("NAME"),
 		})),
 		ofSource(inv, sourceSync(inv, &cobra.Command{
 			Use: "accept NAME DIGEST", Short: "Apply a table that exceeds max-removals",
-			Long: `Read the URL of a source, and apply the table if it has exactly the removals and moves that
-were shown with the digest.`,
+			Long: `Read the URL of a source, and apply the table if its removals and moves are exactly those
+that were shown together with DIGEST.`,
 			Example: "  dhcpctl source accept netbox 5f0c2a9d41be", Args: cli.Exactly("NAME", "DIGEST"),
 		})),
 		ofSource(inv, sourcePause(inv, false, &cobra.Command{
@@ -45,7 +46,8 @@ were shown with the digest.`,
 		ofSource(inv, sourcePause(inv, true, &cobra.Command{
 			Use: "resume NAME", Short: "Follow a paused source again",
 			Long: `End the pause of a source. The next table replaces the manual changes of its reservations.
-This also lets the nodes read the source again after a table that a node did not finish.`,
+If a node has left a table unfinished, this command also lets the nodes read the source
+again.`,
 			Example: "  dhcpctl source resume netbox",
 		})),
 		cli.Noun("key", "Set and delete the credentials for a source",
@@ -78,7 +80,8 @@ func sourceList(inv *invocation.Invocation) *cobra.Command {
 	return inv.Reads(&cobra.Command{
 		Use: "list", Short: "List sources",
 		Long: `List the sources with the outcome of their last tables. UPDATED is the time of the last
-table that made a difference or, for a job with the key every, of the last delivery.`,
+table that changed anything. If a job delivers the tables and the source sets "every",
+UPDATED is the time of the last delivery.`,
 		Example: "  dhcpctl source list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			resp, err := listSources(inv, c, "")
@@ -102,9 +105,10 @@ table that made a difference or, for a job with the key every, of the last deliv
 func sourceShow(inv *invocation.Invocation) *cobra.Command {
 	return inv.Reads(&cobra.Command{
 		Use: "show NAME", Short: "Show the problems of a source",
-		Long: `Show which column of the last table became what, and why the reservations do not follow a
-source. It lists up to 20 of each: refused rows, machines whose boot scripts are withheld,
-and machines whose reserved address is still booked for another client.`,
+		Long: `Show how each column of the last table was interpreted, and why the reservations differ
+from the source. The output lists up to 20 of each: refused rows, machines whose boot
+scripts are withheld, and machines whose reserved address is still booked for another
+client.`,
 		Example: "  dhcpctl source show netbox", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			resp, err := listSources(inv, c, args[0])
@@ -224,9 +228,9 @@ func sourceKeySet(inv *invocation.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use: "set NAME", Short: "Set the token for a source, or the authority of its certificate",
 		Long: `Read the token for a source from standard input, or read the files that the flags name.
-A single word is a token of NetBox, which is sent after Bearer if it begins with nbt_,
-and otherwise after Token. Anything else, such as "Bearer …" or "Basic …", is sent
-unchanged as the Authorization header.`,
+A single word is treated as a NetBox token. It is sent as "Bearer WORD" if it begins with
+nbt_, and otherwise as "Token WORD". Anything else, such as "Bearer …" or "Basic …", is
+sent unchanged as the Authorization header.`,
 		Example: "  dhcpctl source key set netbox < token.txt\n  dhcpctl source key set netbox --authority ca.crt",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) (err error) {

@@ -27,8 +27,8 @@ func statusCommand(inv *invocation.Invocation) *cobra.Command {
 		Short: "Show whether anything is wrong, and what to do first",
 		Long: `Show the verdict of the nodes, the failures that the cluster survives, the number of
 devices with and without an address, and the problems with the most urgent first. The
-command works on any node, and without a quorum. It then also shows when the first client
-can lose its address.
+command works on any node. It also works without a quorum, and then shows when the first
+client can lose its address.
 
 A problem that follows from another problem is indented below it. -o wide shows all
 problems, each with its details and its remedy. It also shows what clients would notice

@@ -63,21 +63,22 @@ func clusterTakeOver(inv *invocation.Invocation) *cobra.Command {
 four. The absent nodes join again by themselves when they are back.
 
 If the survivors can prove that they have every lease, new clients are served at once.
-They cannot after a restart, or after a sign that the absent nodes have served alone.
-A recovery then begins, as after a restore: leases and reservations are served at once,
-and each pool opens when its unknown leases have ended, or when the absent nodes
-are back with their data. The command prints the time.
+No proof is possible after a restart, or after a sign that the absent nodes have served
+clients on their own. A recovery then begins, as after a restore: leases and reservations
+are served at once, and each pool opens when its unknown leases have ended, or when the
+absent nodes are back with their data. The command prints the time.
 
-It does no harm if the absent nodes are cut off and have no quorum. If they serve alone
-too, the two sides can give one address to two clients, and all nodes stop serving when
-they meet. A node of two also serves alone after the other has stopped cleanly.
-If you cannot rule out that the absent nodes served alone before they failed, use
---close-pools.
+A take-over does no harm if the absent nodes are cut off and have no quorum. But if they
+also serve on their own, the two sides can give one address to two clients, and all nodes
+stop serving when the sides reconnect. In a cluster of two, a node also serves on its own
+after the other has stopped cleanly. If you cannot rule out that the absent nodes served
+on their own before they failed, use --close-pools.
 
 Two nodes with an arbiter take over by themselves, and this command asks the arbiter too.
-If the other node has won, a recovery begins, and that node must stay switched off. If the
-arbiter does not decide, a recovery also begins. The command then first waits for up to
-75 seconds, until the other node can no longer take over automatically.`,
+If the arbiter has chosen the other node, a recovery begins, and that node must stay
+switched off. If the arbiter does not decide, a recovery also begins. The command then
+first waits for up to 75 seconds, until the other node can no longer take over
+automatically.`,
 		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -165,10 +166,11 @@ func clusterForgetOld(inv *invocation.Invocation) *cobra.Command {
 	return inv.Asks(&cobra.Command{
 		Use:   "forget-old",
 		Short: "Stop looking for old nodes that you have wiped",
-		Long: `Stop looking for old nodes. After a restore, and after the removal of a node that was
-absent at a take-over, the cluster keeps calling the old nodes, because they could start
-with their old data and give the same addresses to other clients. dhcpctl cluster status
-lists them. Run this command when their data folders are wiped or destroyed.`,
+		Long: `Stop looking for old nodes. These are the nodes from before a restore, and nodes that were
+absent at a take-over and then removed. The cluster keeps trying to contact them, because
+they could start with their old data and give the same addresses to other clients. dhcpctl
+cluster status lists them. Run this command when their data folders are wiped or
+destroyed.`,
 		Example: "  dhcpctl cluster forget-old --dry-run\n  dhcpctl cluster forget-old",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -144,8 +144,8 @@ func clusterUpgradeWait(inv *invocation.Invocation) *cobra.Command {
 		Use:   "wait",
 		Short: "Wait until the next node can be upgraded",
 		Long: `Wait until one more node can be stopped without affecting clients. Every node must be
-running, be a voter and have the same state. It must serve its share of the clients,
-unless it is a witness, or is drained while two other nodes serve. The cluster must
+running, be a voter and have the same state. Every node except a witness must serve its
+share of the clients, but a node may be drained if two other nodes serve. The cluster must
 tolerate the loss of a node. No subnet may depend on one node, unless you add
 --allow-subnet-outage. These conditions must hold under one leader for the duration given
 with --steady. In a rolling upgrade, run this command before you upgrade each node.
@@ -366,10 +366,10 @@ To go back, install the older package, and run this command again. If a node run
 release before 1.1.0, the command restarts nothing, and prints the steps for that upgrade.
 
 Nothing is restarted unless all nodes were started by systemd and have the same release
-installed, which supports the feature level and accepts their node files. Before each
-restart, the command waits like dhcpctl cluster upgrade wait, and until the leader agrees.
-Witnesses come first, and the leader last. The command stops at the first problem. Repeat
-it to continue.
+installed. That release must support the feature level and accept the node files. Before
+each restart, the command waits for the conditions of dhcpctl cluster upgrade wait, and
+for the leader's consent. Witnesses come first, and the leader last. The command stops at
+the first problem. Repeat it to continue.
 
 While a node restarts, one in several thousand new clients may be refused the address that
 it was offered. Such a client starts again with a DISCOVER.`,
@@ -615,7 +615,8 @@ func nodeRestart(inv *invocation.Invocation) *cobra.Command {
 		Short: "Restart a node if the cluster can spare it, or all nodes one by one",
 		Long: `Restart a node: it hands over its clients and exits, and systemd starts the installed
 program. The command is refused if that program does not accept the node file, if another
-node is not responding or stopping, or if the quorum needs it. It does not wait for the node.
+node is not responding or stopping, or if the quorum needs this node. The command does not
+wait until the node is back.
 
 --all restarts all nodes one at a time, with the checks, the waits and the order of dhcpctl
 cluster upgrade run. Use it after you have changed the node files.`,

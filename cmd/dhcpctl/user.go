@@ -149,8 +149,8 @@ give a flag are changed. --disabled takes effect at once: the account's logins, 
 certificates are refused.
 
 After you raise the role, the user must log in again, because a login keeps the role that
-it began with. A restriction to a subnet keeps its range of addresses even if the subnet
-gets another mask.`,
+it began with. An account that is restricted to a subnet keeps the same range of addresses
+even if the subnet gets another mask.`,
 		Example: "  dhcpctl user update ada --role operator\n  dhcpctl user update ada --disabled",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -195,8 +195,8 @@ func userDelete(inv *invocation.Invocation) *cobra.Command {
 		Use: "delete NAME", Short: "Delete an account",
 		Long: `Delete an account with its tokens and certificates.
 
-The account first cannot be deleted, because it limits the certificate that port67d init
-creates. Disable that account instead.`,
+The account named "first" cannot be deleted, because it limits the rights of the
+certificate that port67d init creates. Disable that account instead.`,
 		Example: "  dhcpctl user delete ada",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -415,7 +415,8 @@ func tokenList(inv *invocation.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use: "list [NAME]", Short: "List tokens and certificates",
 		Long: `List the tokens and certificates of a user, or of all users. ROLE is the role that a token
-grants now, which is at most that of its account, or disabled if the account is disabled.`,
+grants now, which is at most the role of its account. If the account is disabled, ROLE
+shows "disabled".`,
 		Example: "  dhcpctl user token list\n  dhcpctl user token list ada --logins",
 		Args:    cli.Between(0, "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {

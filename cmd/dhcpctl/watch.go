@@ -32,8 +32,8 @@ func leaseWatch(inv *invocation.Invocation) *cobra.Command {
 		Long: `Show lease changes as they happen, one per line, until you press Ctrl-C. -o json prints
 one object per line. Each line shows a lease that was added, changed or removed.
 
-dhcpctl events shows more kinds of events, and continues with another node if a node
-fails or is cut off. This command then ends with exit code 3.`,
+If the node fails or is cut off, this command ends with exit code 3. dhcpctl events
+continues with another node instead, and shows more kinds of events.`,
 		Example: "  dhcpctl lease watch --subnet 10.67.0.0/16\n  dhcpctl lease watch -o json | jq .lease.address",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {

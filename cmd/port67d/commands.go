@@ -46,8 +46,9 @@ Start the node afterwards with port67d run.
 
 With --restore, the new cluster continues with the leases, configuration and accounts of
 a lost cluster. They are read from a backup, or from the data folder of a stopped node.
-The credentials of administrators, and boot scripts that read labels, then wait for
-dhcpctl cluster recovery confirm, because they may have been withdrawn after the backup.`,
+Credentials and labels may have been withdrawn after the backup. Until you run dhcpctl
+cluster recovery confirm, the credentials of administrators therefore do not work, and
+boot scripts that read labels are withheld.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d init --restore port67.backup --identity backup.key`,
 		Args:    noArguments,

@@ -22,11 +22,10 @@ var topKeys = slices.Concat(
 			Key: Key{Name: "booking.factor", Text: "The length of a booking, as a multiple of the lease time. " +
 				"As the usage of a pool rises from 60% to 85%, the factor for that pool falls to 1. If you " +
 				"omit this key, the factor is at most 2, and a further limit applies in pools that are more than a " +
-				"tenth full. There, a booking is no longer than the time for which the client has had its address, but " +
-				"is at least the lease time. " +
-				"If you set this key, even to 2, new clients get the full booking at once, so the " +
-				"pools need more addresses. A large factor is no substitute for long leases, " +
-				"because a booking helps only while a node is running."},
+				"tenth full. In these pools, a booking is limited to the time for which the client has had " +
+				"its address, but is at least the lease time. If you set this key, even to 2, new clients " +
+				"get the full booking at once, so the pools need more addresses. A large factor is no " +
+				"substitute for long leases, because a booking helps only while a node is running."},
 			field: plain(factors, func(c *Config) *uint32 { return &c.Booking.FactorPercent }),
 		},
 		{
@@ -42,9 +41,9 @@ var topKeys = slices.Concat(
 		},
 		{
 			Key: Key{Name: "renewals", Default: "local", Text: "With `local`, a node answers a renewal on " +
-				"its own if the booking still covers at least half of the lease time. For an address of a " +
-				"pool, the booking must cover the lease time minus one minute, unless `booking.factor` is set. With " +
-				"`committed`, every renewal waits for the Raft log."},
+				"its own if the booking still covers at least half of the lease time. If `booking.factor` " +
+				"is not set, a pool address needs more: its booking must cover the lease time minus one " +
+				"minute. With `committed`, every renewal waits for the Raft log."},
 			field: plain(oneOf(RenewalsLocal, RenewalsCommitted), func(c *Config) *RenewalMode { return &c.Renewals }),
 		},
 		{
@@ -117,9 +116,10 @@ var topKeys = slices.Concat(
 		},
 		{
 			Key: Key{Name: "reservation-sources", Since: feature.Sources,
-				Text: "Inventories, such as NetBox, whose tables the reservations follow. Only a source can change " +
-					"its reservations. If you remove a source, its reservations stay as manual ones, and its key is " +
-					"deleted. Only administrators can change this list. See docs/operations/inventory.md."},
+				Text: "Inventories, such as NetBox, from whose tables the cluster takes reservations. Only " +
+					"the source can change these reservations. If you remove a source, its reservations " +
+					"stay as manual ones, and its key is deleted. Only administrators can change this " +
+					"list. See docs/operations/inventory.md."},
 			field: mappings(func(c *Config) *[]Source { return &c.Sources }),
 			parts: func(f *flattener, _ *item, c *Config) {
 				elements(f, nil, "reservation source", c.Sources, sourceKeys, func(s *Source) string { return s.Name })
@@ -219,13 +219,12 @@ var topKeys = slices.Concat(
 		{
 			Key: Key{Name: "reservation-identifiers", Default: identifierOrder, Text: "The identifiers by " +
 				"which reservations are matched, most important first. If two reservations match a client, " +
-				"the one with the earlier identifier applies. A place with several identifiers has the " +
-				"rank of its earliest identifier, and takes precedence over a place of the same rank with " +
-				"fewer identifiers. Identifiers that are not listed are ignored, and no reservation in " +
-				"the file may use them. " +
-				"Reservations outside the file can still use such an identifier, but they have " +
-				"the lowest precedence. If an address or a device is reserved both in and outside " +
-				"the file, the file takes precedence."},
+				"the one with the earlier identifier applies. A reservation for a place (option 82) can " +
+				"have several identifiers, and ranks by the earliest. At equal rank, the place with more " +
+				"identifiers takes precedence. Identifiers that are not listed are ignored, and no " +
+				"reservation in the file may use them. Reservations outside the file can still use an " +
+				"unlisted identifier, but they have the lowest precedence. If an address or a device is " +
+				"reserved both in and outside the file, the file takes precedence."},
 			field: list(oneOf(Identifiers()...), func(c *Config) *[]Identifier { return &c.ReservationIdentifiers }),
 		},
 	},
@@ -250,16 +249,17 @@ var groupKeys = []Key{
 			"and `max`, and lowers a longer `min`. An inner level can still set a longer time. This form " +
 			"needs feature level 8.\n" +
 			"A client that requests a lease time gets that " +
-			"time, limited by `min` and `max`. `min` <= `default` <= `max` must hold at every level. If " +
-			"`default` or `min` is set neither at a level nor above it, that key adapts to the keys that are set: " +
-			"with `{max: 30m}`, `default` is 30m, too.",
+			"time, limited by `min` and `max`. `min` <= `default` <= `max` must hold at every level. If a " +
+			"level neither sets nor inherits `default` or `min`, the missing key adapts to the keys that " +
+			"are set: with `{max: 30m}`, `default` is 30m, too.",
 	},
 	{
 		Name: "probe", Source: "RFC 2131 §2.2, §3.1",
 		Text: "Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers " +
-			"another address if a device answers. Any key of `probe` replaces that default ping, so with `{icmp: " +
-			"off}` nothing is checked. With `icmp` or `arp` on, an address at which another device answers is taken " +
-			"out of service, as after a DHCPDECLINE. See docs/operations/conflicts.md.",
+			"another address if a device answers. Setting any key of `probe` turns that default ping off, " +
+			"so with `{icmp: off}` nothing is checked. With `icmp` or `arp` on, an address at which " +
+			"another device answers is taken out of service, as after a DHCPDECLINE. See " +
+			"docs/operations/conflicts.md.",
 	},
 	{
 		Name: "without-quorum",

@@ -180,7 +180,7 @@ var limitKeys = []Entry[Limits]{
 			"agent or interface, of messages that come from unknown clients and need an entry in the Raft " +
 			"log. These include REQUESTs for an address that was not offered to the client and that the " +
 			"client does not hold, and BOOTP requests for a pool address. DISCOVERs need an entry only " +
-			"with rapid commit, or after this node has used up its share of the addresses."},
+			"with rapid commit, or after this node has used up its share of the free addresses."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.Strangers }),
 	},
 	{

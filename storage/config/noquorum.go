@@ -45,9 +45,9 @@ var withoutQuorumKeys = []Entry[Subnet]{
 		Key: Key{Name: "without-quorum.reservations", Default: "off", Family: IPv4Only,
 			Since: feature.WithoutQuorum,
 			Text: "Let a node without a quorum give reserved devices their addresses, even after a restart. The " +
-				"price: if you change or remove such a reservation, another device has to wait for the address. Every " +
-				"node must have applied the change or have been removed, and `without-quorum.lease` and the grace " +
-				"period must have passed."},
+				"price: if you change or remove such a reservation, another device has to wait for the " +
+				"address. The wait lasts until every node has applied the change or has been removed, and " +
+				"`without-quorum.lease` and the grace period have passed."},
 		field: toggle(func(s *Subnet) *bool { return &s.WithoutQuorum.Reservations }),
 	},
 	{

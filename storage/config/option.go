@@ -416,13 +416,13 @@ func guardedKeys[G any](classes func(*G) *[]string) []Entry[G] {
 				"including the texts of sub-options. `{{node}}` is the address of the node that answers. After " +
 				"`http://`, it also includes the port for boot files. From feature level 6, `{{node}}` can also stand " +
 				"for an address in an option, as in `{template: [\"{{node}}\", 10.0.0.9]}`. `{{address}}` and " +
-				"`{{hardware}}` are the client's addresses. `{{address}}` has no value while the client has another " +
-				"address than its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the " +
-				"client's reservation, and are percent-encoded if `://` comes before them in the same word. `{{{{` " +
-				"stands for two braces.\n" +
+				"`{{hardware}}` are the client's addresses. `{{address}}` has no value while the client's " +
+				"address differs from its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` " +
+				"come only from the client's reservation, and are percent-encoded if `://` comes before " +
+				"them in the same word. `{{{{` stands for two braces.\n" +
 				"If a placeholder has no value, or if its value contains a control character, the next entry of the " +
-				"list applies. After the last entry, the value of the outer level applies. So a template without " +
-				"`classes` need not be last."},
+				"list applies. After the last entry, the value of the outer level applies. A template " +
+				"without `classes` can therefore be followed by other entries."},
 			field: field[G]{Kind: "value of the option", Said: func(*G) bool { return true }},
 		},
 		{

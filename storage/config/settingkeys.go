@@ -63,9 +63,10 @@ var settings = [...]Setting{
 		Key{Name: "t1", Default: "50%", Source: "RFC 2131 §4.4.5",
 			Text: "The time after which a client renews its lease (option 58): a percentage of the lease " +
 				"time, or a duration such as `15m`. For IPv6, a percentage refers to the preferred " +
-				"lifetime. If the duration does not end before `t2`, the percentage of an outer level " +
-				"applies, or else the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would be too close to `t2`, " +
-				"it is replaced by half of `t2`. The minimum distance is 10 s, or a third of `t2` if that is less."},
+				"lifetime. A duration that is not shorter than `t2` is replaced by the percentage of an " +
+				"outer level, or else by the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would be " +
+				"too close to `t2`, it is replaced by half of `t2`. The minimum distance is 10 s, or a " +
+				"third of `t2` if that is less."},
 		timer(func(s *Settings, e *Effective) timerFields {
 			return timerFields{&s.T1, &s.T1After, &e.T1, &e.T1After, new(Permille)}
 		}),
@@ -90,7 +91,7 @@ var settings = [...]Setting{
 	{
 		Key{Name: "keep-expiry", Default: "off", Source: "RFC 2131 §4.3.1", Family: IPv4Only,
 			Text: "If a client that has a lease starts over with a DISCOVER and requests no lease time, " +
-				"give it the remaining time of its lease, unless less than a minute remains. With `off`, " +
+				"give it the remaining time of its lease. At least a minute must remain. With `off`, " +
 				"the client gets the default lease time again, as it would from other DHCP servers."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.KeepExpiry, &e.KeepExpiry }),
 	},
@@ -117,9 +118,9 @@ var settings = [...]Setting{
 	{
 		Key{Name: "adopt-unknown", Default: "off", Source: "RFC 2131 §4.3.2", Family: IPv4Only,
 			Text: "If a client on an authoritative link rebinds an address for which the cluster has no " +
-				"lease, give the client that address, provided that the address is free and open to the " +
-				"client. Use this when you replace another server without importing its leases. With `off` " +
-				"the client has to start over."},
+				"lease, give the client that address. The address must be free, and the client must be " +
+				"allowed to use it. Use this when you replace another server without importing its leases. " +
+				"With `off` the client has to start over."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.AdoptUnknown, &e.AdoptUnknown }),
 	},
 	{
@@ -193,8 +194,8 @@ var settings = [...]Setting{
 		Key{Name: "boot-file-name", Source: "RFC 2131 §2", Family: IPv4Only,
 			Text: "The boot file (field `file`), at most 255 octets. A name of more than 127 octets is " +
 				"also sent in option 67.\n" +
-				"PXE and HTTP boot firmware gets the server name in option 66, the boot file in option 67, " +
-				"and options 43 and 60 if they are set, even if it does not request them. Option 60 with " +
+				"PXE and HTTP boot firmware gets these options without requesting them: 66 (the server " +
+				"name), 67 (the boot file), and 43 and 60 if they are set. Option 60 with " +
 				"PXEClient is sent only together with option 43, because UEFI would otherwise look for a " +
 				"boot server on port 4011. A configuration is refused if it sets option 60 to PXEClient " +
 				"and does not set option 43 anywhere."},
@@ -349,8 +350,8 @@ var settings = [...]Setting{
 			Text: "Pass the lease of a machine's PXE, HTTP boot or iPXE firmware on to its operating " +
 				"system, if the operating system has no address of its own. In DHCPv6, also pass a reserved " +
 				"address or prefix on to a new IAID with the same DUID and network card. Turn this off if " +
-				"hosts share a hardware address and also keep using their firmware's address without asking for it " +
-				"again."},
+				"hosts that share a hardware address keep using their firmware's IP address without " +
+				"requesting it again."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.FirmwareHandover, &e.Identity.FirmwareHandover
 		}),
@@ -359,8 +360,9 @@ var settings = [...]Setting{
 		Key{Name: "identity.card-handover", Default: "off", Since: feature.FirmLeases,
 			Levels: AtTop | InNetwork | InSubnet,
 			Text: "Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, " +
-				"even if it has another DUID, for example from an installer to the installed system. These leases " +
-				"are revocable. Leave this off if guests or containers send from their host's hardware address."},
+				"even if it has another DUID, for example from an installer to the installed system. Such " +
+				"a lease can pass to another client before its booking ends. Leave this off if guests or " +
+				"containers send from their host's hardware address."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.CardHandover, &e.Identity.CardHandover
 		}),
@@ -440,9 +442,10 @@ var settings = [...]Setting{
 	{
 		Key{Name: "always-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options that are sent even if the client did not request them. If the list has " +
-				"`preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. " +
-				"With `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else " +
-				"the `hostname` of its reservation. An inner level cannot undo this key."},
+				"`preference` (feature level 4), the preference is sent in every ADVERTISE, and in every " +
+				"REPLY that has options. With `client-fqdn` (feature level 10), a client that sends no " +
+				"name is still told its DNS name, or else the `hostname` of its reservation. An inner " +
+				"level cannot undo this key."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.sending(s.AlwaysSend6, true) }),
 	},

@@ -145,17 +145,18 @@ var sourceKeys = []Entry[Source]{
 	},
 	{
 		Key: Key{Name: "every", Text: "The interval at which the leader reads `url`; the default is 1m. Without " +
-			"`url`, this key is the interval at which your job delivers the table. Each delivery is then noted in " +
-			"the log, and an alarm is raised if a table is 5 minutes late."},
+			"`url`, this key is the interval at which your job delivers the table. Each delivery is then " +
+			"recorded in the Raft log, and an alarm is raised if a table is 5 minutes late."},
 		field: plain(positive(spans, 1).within("at most 31d", "%s: %s",
 			func(d lease.Seconds) bool { return d <= 31*86400 }), func(s *Source) *lease.Seconds { return &s.Every }),
 	},
 	{
 		Key: Key{Name: "max-removals", Text: "The maximum number of reservations that the source may remove " +
-			"within 10 minutes. Moving a reservation to another address or device counts as a removal. So does the " +
-			"loss of a host name, or the loss of a label's column. If a table exceeds this number or has no rows, " +
-			"only its additions are applied until a person accepts the rest. For labels that affect booting, see " +
-			"docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10."},
+			"within 10 minutes. Moving a reservation to another address or device counts as a removal. So " +
+			"does losing a host name, or losing a label because the table no longer has its column. If a " +
+			"table exceeds the maximum or has no rows, only its additions are applied until a person " +
+			"accepts the rest. For labels that affect booting, see docs/operations/inventory.md. Default: " +
+			"10% of the source's reservations, and at least 10."},
 		field: pointer(wholeNumber[uint32](0, 1_000_000), func(s *Source) **uint32 { return &s.MaxRemovals }),
 	},
 	{

@@ -149,8 +149,8 @@ var subnetKeys = slices.Concat(
 			Key: Key{Name: "early-reuse", Default: "off", Text: "Make a released address available to " +
 				"other clients at once. Use this only on links where every DHCPRELEASE is genuine and " +
 				"arrives in time, because a release can be forged, late or repeated. With `off`, other " +
-				"clients cannot get the address until its booking and the grace period have ended. Turning this on " +
-				"affects only later grants: a booking that was granted before stays firm."},
+				"clients cannot get the address until its booking and the grace period have ended. Turning " +
+				"this on affects only later bookings: existing bookings are not cut short."},
 			field: toggle(func(s *Subnet) *bool { return &s.EarlyReuse }),
 		},
 		{
@@ -434,8 +434,8 @@ type ReservationScope struct {
 var scopeKeys = []Entry[ReservationScope]{
 	{
 		Key: Key{Name: "reservations-global", Default: "on", Text: "Whether the reservations at the top of " +
-			"the file apply. These reservations apply on a whole link if they are enabled for any of its " +
-			"subnets. This key can be set at the top, in shared networks and in subnets; the innermost " +
+			"the file apply. If they are enabled for one subnet of a link, they apply on the whole link. " +
+			"This key can be set at the top, in shared networks and in subnets; the innermost " +
 			"level takes precedence."},
 		field: pointer(switches, func(s *ReservationScope) **bool { return &s.ReservationsGlobal }),
 	},

@@ -275,7 +275,7 @@ pool, the pool is left out, so that its addresses do not go to the wrong clients
 
 By default, host names that are used instead of addresses are left out. With --resolve,
 they are looked up once, during the import. Hosts that dhcpd stores in its lease file
-become reservations if you add --hosts or --leases to FILE.
+become reservations if you give --hosts or --leases together with FILE.
 
 --leases imports the leases, so that clients keep their addresses. Stop dhcpd first.
 Apply the configuration first, or in the same command with --apply. You can repeat the

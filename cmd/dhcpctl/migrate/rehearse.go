@@ -57,8 +57,8 @@ func RehearseCommand(inv *invocation.Invocation) *cobra.Command {
 migration from Kea, ISC dhcpd, dnsmasq or Windows. The command needs no cluster and no
 root, and sends nothing.
 
-It imports the old server's files, replays the clients' messages of the capture, and
-compares each answer with the old server's answer. Differences are grouped by cause,
+It imports the old server's files, replays the clients' messages from a packet capture,
+and compares each answer with the old server's answer. Differences are grouped by cause,
 each with an example, the place in the old configuration, and the remedy. -o wide also
 lists the clients of each group, and the harmless differences.
 

@@ -39,16 +39,17 @@ func SyncNoun(inv *invocation.Invocation) *cobra.Command {
 	return cli.Noun("sync", "Follow the files that a provisioning system writes",
 		`Convert the files that a provisioning system writes for another DHCP server, add the
 settings of your site file, and apply the result if anything has changed. The command
-never asks. When it returns, the healthy nodes serve the result.
+never asks for confirmation. When it returns, the healthy nodes serve the result.
 
 The command exits with 1 and changes nothing in these cases, unless you add --accept:
-the first run; a new kind of statement that cannot be imported; a served host that can no
-longer be imported; hosts that share an address; the loss of a subnet, a range, a service
-address or many hosts; an edit that the site file lacks; a site file that has become empty;
-a host with the address of a router or of another reservation. With -o json, the field
-guard names the case: first_run, omission, shared_address, disappearance, removals, edit,
-empty_site or conflict. --accept does not help if a file is empty, invalid or too large.
-Included files must be at their original paths.
+the first run; a new kind of statement that cannot be imported; a host that is being
+served, but can no longer be imported; hosts that share an address; the loss of a subnet,
+a range, a service address or many hosts; an edit of the cluster's configuration that the
+site file lacks; a site file that has become empty; a host with the address of a router or
+of another reservation. With -o json, the field guard names the case: first_run, omission,
+shared_address, disappearance, removals, edit, empty_site or conflict. --accept does not
+help if a file is empty, invalid or too large. Included files must be at their original
+paths.
 
 If a new host is left out for a reason that you can correct, the command applies the
 rest, and exits with 1 until you correct the host or add --accept. With -o json, such
@@ -56,7 +57,7 @@ hosts are under left_out. A host without a hardware address needs no --accept, b
 it awaits discovery. For dnsmasq, leave that field empty: dhcp-host=,n4,10.67.2.4.
 
 Each run, except a dry run, reports its result to the cluster for the alarm sync_stale.
-For that, it needs a finalized upgrade, and an account with the role editor that is not
+Reporting needs a finalized upgrade, and an account with the role editor that is not
 restricted to subnets. Without a quorum, the command exits with 3.
 
 docs/operations/provisioning.md has the steps for each system.`,

@@ -42,7 +42,7 @@ var outcomes = [...]entry{
 	ServedAlone: {
 		"served_alone",
 		"A reserved device got its address from a node without a quorum, because its subnet has " +
-			"`without-quorum`. The device renews through the log when the quorum returns.",
+			"`without-quorum`. The device renews through the Raft log when the quorum returns.",
 		"Start nodes until a majority is running. dhcpctl cluster status shows which nodes are not responding.",
 	},
 	Denied: {
@@ -175,7 +175,8 @@ var outcomes = [...]entry{
 	},
 	UntrustedRelay: {
 		"untrusted_relay", "The client got no answer because its relay agent is not listed under relay-trust. " +
-			"The nodes drop the messages of such an agent, or ignore the link selection that the client needs.",
+			"The nodes either drop the agent's messages, or ignore the link selection sub-option that " +
+			"names the client's link.",
 		"Add the relay agent to agents under relay-trust. If it is not yours, find out which device sends from " +
 			"its address.",
 	},
@@ -199,18 +200,18 @@ var outcomes = [...]entry{
 		"out_of_touch",
 		"This node has had no contact with the leader for several seconds. It therefore offers addresses only " +
 			"to clients that have a booking or a reservation under `without-quorum`, and only when they ask again. " +
-			"It also holds back a short lease if other nodes may serve the client, until the client has asked " +
-			"them in vain. It does not answer leasequeries.",
+			"If it could grant only a short lease and other nodes may serve the client, it answers only " +
+			"after the client has asked those nodes in vain. It does not answer leasequeries.",
 		"Check the network between the nodes: dhcpctl cluster status.",
 	},
 	NewIdentity: {
 		"new_identity",
 		"This node has no quorum. The client matches a reservation under `without-quorum`, but has not had " +
-			"the address with this client identifier and network card. It may be another machine, such as a guest " +
-			"whose own reservation this node lacks.",
-		"Start nodes until a majority is running. After one lease from the cluster, a single node serves the " +
-			"client too. If the client identifier changes at each boot, let the client use its hardware address " +
-			"as the identifier.",
+			"the reserved address with its present client identifier and network card. The client may be " +
+			"another machine, such as a guest whose own reservation this node lacks.",
+		"Start nodes until a majority is running. Once the client has had a lease from the cluster, a node " +
+			"without a quorum serves it too. If the client identifier changes at each boot, let the client " +
+			"use its hardware address as the identifier.",
 	},
 	NoQuorum: {
 		"no_quorum",
@@ -245,9 +246,9 @@ var outcomes = [...]entry{
 	},
 	HolderWaits: {
 		"holder_waits",
-		"The client gets neither an ACK nor a NAK, because it is no longer allowed to use its last " +
-			"address, but the address is not free for other clients yet. After a restore from a backup, " +
-			"this outcome can also mean that another client may be using the address.",
+		"The client is no longer allowed to use its last address, but the address is not free for other " +
+			"clients yet. Until it is, the client gets neither an ACK nor a NAK. After a restore from a " +
+			"backup, this outcome can also mean that another client may be using the address.",
 		"The client gets an answer when the address becomes free, or when its pool has recovered. " +
 			"dhcpctl cluster status shows the progress of a recovery.",
 	},
