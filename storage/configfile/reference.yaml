@@ -18,7 +18,7 @@
 # (RFC 2131 §4.3.1)
 #
 # A client that requests a lease time gets that time, limited by `min` and `max`. `min` <= `default` <= `max` must
-# hold at every level. If `default` or `min` is set neither at a level nor above it, that key adapts to the keys
+# hold at every level. If a level neither sets nor inherits `default` or `min`, the missing key adapts to the keys
 # that are set: with `{max: 30m}`, `default` is 30m, too.
 #
 # default: The lease time for clients that do not request one. Allowed: at least 1s. Default: 1h. (RFC 2131 §4.3.1)
@@ -41,10 +41,10 @@ lease:
   pressure: {above: 80%, max: 10m}      # max: an example
 
 # The time after which a client renews its lease (option 58): a percentage of the lease time, or a duration such as
-# `15m`. For IPv6, a percentage refers to the preferred lifetime. If the duration does not end before `t2`, the
-# percentage of an outer level applies, or else the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would be too
-# close to `t2`, it is replaced by half of `t2`. The minimum distance is 10 s, or a third of `t2` if that is less.
-# Default: 50%. (RFC 2131 §4.4.5)
+# `15m`. For IPv6, a percentage refers to the preferred lifetime. A duration that is not shorter than `t2` is
+# replaced by the percentage of an outer level, or else by the default. 0% < `t1` < `t2` < 100% must hold. If `t1`
+# would be too close to `t2`, it is replaced by half of `t2`. The minimum distance is 10 s, or a third of `t2` if
+# that is less. Default: 50%. (RFC 2131 §4.4.5)
 t1: 50%
 
 # The time after which a client whose renewals got no answer asks all servers (option 59), written like `t1`. For
@@ -57,8 +57,8 @@ t2: 87.5%
 timer-spread: 0%
 
 # If a client that has a lease starts over with a DISCOVER and requests no lease time, give it the remaining time of
-# its lease, unless less than a minute remains. With `off`, the client gets the default lease time again, as it
-# would from other DHCP servers. Default: off. (RFC 2131 §4.3.1)
+# its lease. At least a minute must remain. With `off`, the client gets the default lease time again, as it would
+# from other DHCP servers. Default: off. (RFC 2131 §4.3.1)
 keep-expiry: off
 
 # Assume that the cluster knows all leases on the link, and send a DHCPNAK at once to a client that requests a wrong
@@ -67,8 +67,8 @@ keep-expiry: off
 authoritative: true
 
 # If a client on an authoritative link rebinds an address for which the cluster has no lease, give the client that
-# address, provided that the address is free and open to the client. Use this when you replace another server
-# without importing its leases. With `off` the client has to start over. Default: off. (RFC 2131 §4.3.2)
+# address. The address must be free, and the client must be allowed to use it. Use this when you replace another
+# server without importing its leases. With `off` the client has to start over. Default: off. (RFC 2131 §4.3.2)
 adopt-unknown: off
 
 # If a renewal that came through a router is refused, send the DHCPNAK by unicast to the refused address, because
@@ -92,9 +92,9 @@ rapid-commit: off
 min-secs: 0s
 
 # Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers another address if
-# a device answers. Any key of `probe` replaces that default ping, so with `{icmp: off}` nothing is checked. With
-# `icmp` or `arp` on, an address at which another device answers is taken out of service, as after a DHCPDECLINE.
-# See docs/operations/conflicts.md. (RFC 2131 §2.2, §3.1)
+# a device answers. Setting any key of `probe` turns that default ping off, so with `{icmp: off}` nothing is
+# checked. With `icmp` or `arp` on, an address at which another device answers is taken out of service, as after a
+# DHCPDECLINE. See docs/operations/conflicts.md. (RFC 2131 §2.2, §3.1)
 #
 # icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. If you write `off` explicitly,
 #   the default ping is turned off too. Default: off. (RFC 2131 §2.2)
@@ -153,12 +153,12 @@ bootp:
 #   address, and a machine with a new network card is a new client.
 # firmware-handover: Pass the lease of a machine's PXE, HTTP boot or iPXE firmware on to its operating system, if
 #   the operating system has no address of its own. In DHCPv6, also pass a reserved address or prefix on to a new
-#   IAID with the same DUID and network card. Turn this off if hosts share a hardware address and also keep using
-#   their firmware's address without asking for it again. Levels: top, shared network, subnet. Default: on.
+#   IAID with the same DUID and network card. Turn this off if hosts that share a hardware address keep using their
+#   firmware's IP address without requesting it again. Levels: top, shared network, subnet. Default: on.
 # card-handover: Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, even
-#   if it has another DUID, for example from an installer to the installed system. These leases are revocable. Leave
-#   this off if guests or containers send from their host's hardware address. Levels: top, shared network, subnet.
-#   Default: off.
+#   if it has another DUID, for example from an installer to the installed system. Such a lease can pass to another
+#   client before its booking ends. Leave this off if guests or containers send from their host's hardware address.
+#   Levels: top, shared network, subnet. Default: off.
 # old-device-gone: Assume that the former device is gone whenever a reserved address passes to another device. The
 #   leader then releases the former device's lease, and deletes it as soon as every node has applied the release.
 #   Use this where programs rebuild machines. If the former device still runs, both devices have the address. A
@@ -190,10 +190,10 @@ server-name: boot.example.org
 # The boot file (field `file`), at most 255 octets. A name of more than 127 octets is also sent in option 67.
 # (RFC 2131 §2)
 #
-# PXE and HTTP boot firmware gets the server name in option 66, the boot file in option 67, and options 43 and 60 if
-# they are set, even if it does not request them. Option 60 with PXEClient is sent only together with option 43,
-# because UEFI would otherwise look for a boot server on port 4011. A configuration is refused if it sets option 60
-# to PXEClient and does not set option 43 anywhere.
+# PXE and HTTP boot firmware gets these options without requesting them: 66 (the server name), 67 (the boot file),
+# and 43 and 60 if they are set. Option 60 with PXEClient is sent only together with option 43, because UEFI would
+# otherwise look for a boot server on port 4011. A configuration is refused if it sets option 60 to PXEClient and
+# does not set option 43 anywhere.
 boot-file-name: menu.ipxe
 
 # Cancel the `boot-file-name` of the outer levels, for example for a machine that should start from its disk. A
@@ -243,11 +243,12 @@ max-reply-size: 1500
 # template: A value with placeholders in its texts, including the texts of sub-options. `{{node}}` is the address of
 #   the node that answers. After `http://`, it also includes the port for boot files. From feature level 6,
 #   `{{node}}` can also stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`. `{{address}}`
-#   and `{{hardware}}` are the client's addresses. `{{address}}` has no value while the client has another address
-#   than its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's
+#   and `{{hardware}}` are the client's addresses. `{{address}}` has no value while the client's address differs
+#   from its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's
 #   reservation, and are percent-encoded if `://` comes before them in the same word. `{{{{` stands for two braces.
 #   If a placeholder has no value, or if its value contains a control character, the next entry of the list applies.
-#   After the last entry, the value of the outer level applies. So a template without `classes` need not be last.
+#   After the last entry, the value of the outer level applies. A template without `classes` can therefore be
+#   followed by other entries.
 # classes: Classes whose clients get the value. Write `not-` before a class to exclude its clients. If you omit this
 #   key from the last value in a list, that value applies to all other clients.
 options:
@@ -297,8 +298,8 @@ by-class:
 #
 # factor: The length of a booking, as a multiple of the lease time. As the usage of a pool rises from 60% to 85%,
 #   the factor for that pool falls to 1. If you omit this key, the factor is at most 2, and a further limit applies
-#   in pools that are more than a tenth full. There, a booking is no longer than the time for which the client has
-#   had its address, but is at least the lease time. If you set this key, even to 2, new clients get the full
+#   in pools that are more than a tenth full. In these pools, a booking is limited to the time for which the client
+#   has had its address, but is at least the lease time. If you set this key, even to 2, new clients get the full
 #   booking at once, so the pools need more addresses. A large factor is no substitute for long leases, because a
 #   booking helps only while a node is running. Allowed: between 1 and 10.
 # grace: The grace period: how long an address remains unavailable to other clients after its booking has ended.
@@ -311,9 +312,9 @@ booking:
   grace: 120s + 1%
   pause: 60s
 
-# With `local`, a node answers a renewal on its own if the booking still covers at least half of the lease time. For
-# an address of a pool, the booking must cover the lease time minus one minute, unless `booking.factor` is set. With
-# `committed`, every renewal waits for the Raft log. Default: local.
+# With `local`, a node answers a renewal on its own if the booking still covers at least half of the lease time. If
+# `booking.factor` is not set, a pool address needs more: its booking must cover the lease time minus one minute.
+# With `committed`, every renewal waits for the Raft log. Default: local.
 renewals: local
 
 # Send a DHCPNAK to a rebooting client (INIT-REBOOT) on a link for which no subnet is configured. Use this only in
@@ -360,7 +361,7 @@ leasequery:
 #   and dots. (RFC 8945)
 # conflict: Which existing names a client may take over. `newest`: names that any DHCP server has written. `first`:
 #   only the client's own names. `overwrite`: all names except aliases (CNAME), including names that were entered
-#   manually. With `dhcid: off`, `newest` and `first` replace only records that the cluster has written.
+#   manually. If `dhcid` is off, the values `newest` and `first` replace only records that the cluster has written.
 #   Default: newest. (RFC 4703 §5.3)
 # dhcid: Write a DHCID record with each name, so that DHCP servers know which client owns the name. Turn this off
 #   for DNS servers that do not support this record type, such as Samba's. Default: on. (RFC 4701)
@@ -391,9 +392,9 @@ event-receivers:
   - {name: siem, syslog: "tls://siem.example.org"}
   - {name: chat, url: "https://chat.example.org/hooks/x7k2", format: text, events: [alarm]}
 
-# Inventories, such as NetBox, whose tables the reservations follow. Only a source can change its reservations. If
-# you remove a source, its reservations stay as manual ones, and its key is deleted. Only administrators can change
-# this list. See docs/operations/inventory.md.
+# Inventories, such as NetBox, from whose tables the cluster takes reservations. Only the source can change these
+# reservations. If you remove a source, its reservations stay as manual ones, and its key is deleted. Only
+# administrators can change this list. See docs/operations/inventory.md.
 #
 # name: The name of the source in `dhcpctl source`, in alarms and in its reservations. Required. Allowed: letters,
 #   digits, hyphens, underscores and dots.
@@ -404,13 +405,13 @@ event-receivers:
 # subnets: The prefixes in which the source may reserve addresses. Other rows are refused, and the source's earlier
 #   reservations outside these prefixes become manual ones. Default: all.
 # every: The interval at which the leader reads `url`; the default is 1m. Without `url`, this key is the interval at
-#   which your job delivers the table. Each delivery is then noted in the log, and an alarm is raised if a table is
-#   5 minutes late. Allowed: at most 31d.
+#   which your job delivers the table. Each delivery is then recorded in the Raft log, and an alarm is raised if a
+#   table is 5 minutes late. Allowed: at most 31d.
 # max-removals: The maximum number of reservations that the source may remove within 10 minutes. Moving a
-#   reservation to another address or device counts as a removal. So does the loss of a host name, or the loss of a
-#   label's column. If a table exceeds this number or has no rows, only its additions are applied until a person
-#   accepts the rest. For labels that affect booting, see docs/operations/inventory.md. Default: 10% of the source's
-#   reservations, and at least 10. Allowed: from 0 to 1000000.
+#   reservation to another address or device counts as a removal. So does losing a host name, or losing a label
+#   because the table no longer has its column. If a table exceeds the maximum or has no rows, only its additions
+#   are applied until a person accepts the rest. For labels that affect booting, see docs/operations/inventory.md.
+#   Default: 10% of the source's reservations, and at least 10. Allowed: from 0 to 1000000.
 # columns: The meaning of the table's columns, such as `address=host_ip`. See docs/operations/inventory.md.
 #   Default: the headings decide.
 # start-paused: Pause the source when it is added or gets another `url`, so that you can check its table before
@@ -473,7 +474,8 @@ relays:
 # strangers: The maximum rate, per relay agent or interface, of messages that come from unknown clients and need an
 #   entry in the Raft log. These include REQUESTs for an address that was not offered to the client and that the
 #   client does not hold, and BOOTP requests for a pool address. DISCOVERs need an entry only with rapid commit, or
-#   after this node has used up its share of the addresses. Allowed: at most 1000000/s. Default: 100/s burst 1000.
+#   after this node has used up its share of the free addresses. Allowed: at most 1000000/s. Default: 100/s burst
+#   1000.
 # bindings-per-circuit: The maximum number of addresses per circuit. A circuit is identified by its link, its
 #   circuit-id and, if present, its remote-id. The limit applies to the whole cluster, not to each node. An address
 #   counts towards the limit until its booking ends, even after a release, except with `early-reuse`. A client that
@@ -657,7 +659,7 @@ subnets:
     # Make a released address available to other clients at once. Use this only on links where every DHCPRELEASE is
     # genuine and arrives in time, because a release can be forged, late or repeated. With `off`, other clients
     # cannot get the address until its booking and the grace period have ended. Turning this on affects only later
-    # grants: a booking that was granted before stays firm. Default: off.
+    # bookings: existing bookings are not cut short. Default: off.
     early-reuse: off
 
     # The order in which free addresses are assigned. `spread` distributes clients across the addresses of a pool,
@@ -669,9 +671,9 @@ subnets:
     # docs/operations/power-cut.md.
     #
     # reservations: Let a node without a quorum give reserved devices their addresses, even after a restart. The
-    #   price: if you change or remove such a reservation, another device has to wait for the address. Every node
-    #   must have applied the change or have been removed, and `without-quorum.lease` and the grace period must have
-    #   passed. Default: off.
+    #   price: if you change or remove such a reservation, another device has to wait for the address. The wait
+    #   lasts until every node has applied the change or has been removed, and `without-quorum.lease` and the grace
+    #   period have passed. Default: off.
     # lease: The lease time that a node without a quorum grants to a reserved device, unless the device's usual
     #   lease time is shorter. Allowed: between 5m and 1d. Default: 10m.
     without-quorum: {reservations: off, lease: 10m}
@@ -741,12 +743,12 @@ subnets:
     #   device keeps the address until you remove the reservation and switch the device off. Default: off. (RFC 903)
     # one-device: Assume that only one device at a time is connected at the switch port or other place, and give the
     #   address to a new device at once. If the old device still runs, even at another port, both have the address.
-    #   Turning this on affects only later grants: a booking that was granted before stays firm. Default: off.
+    #   Turning this on affects only later bookings: existing bookings are not cut short. Default: off.
     # user-context: The JSON object that a program has stored with the host through Kea's API. It does not affect
     #   clients. Allowed: a JSON object in quotes.
-    # keep: Keep this reservation even if you apply a file that lacks it. Such a file removes the reservation only
-    #   if the file names a revision that contains the reservation. The cluster sets this key if a command or a
-    #   program adds a reservation to the configuration. Default: off.
+    # keep: Keep this reservation even if you apply a file that lacks it. The reservation is removed only if the
+    #   file's first line names a revision that contains the reservation. The cluster sets this key if a command or
+    #   a program adds a reservation to the configuration. Default: off.
     reservations:
       - hardware: 02:67:00:00:00:01
         address: 10.67.0.100
@@ -794,16 +796,17 @@ reservations:
     address: 10.68.0.5
 
 # The identifiers by which reservations are matched, most important first. If two reservations match a client, the
-# one with the earlier identifier applies. A place with several identifiers has the rank of its earliest identifier,
-# and takes precedence over a place of the same rank with fewer identifiers. Identifiers that are not listed are
-# ignored, and no reservation in the file may use them. Reservations outside the file can still use such an
-# identifier, but they have the lowest precedence. If an address or a device is reserved both in and outside the
-# file, the file takes precedence. Default: [class, circuit-id, remote-id, relay-id, client-id, hardware].
+# one with the earlier identifier applies. A reservation for a place (option 82) can have several identifiers, and
+# ranks by the earliest. At equal rank, the place with more identifiers takes precedence. Identifiers that are not
+# listed are ignored, and no reservation in the file may use them. Reservations outside the file can still use an
+# unlisted identifier, but they have the lowest precedence. If an address or a device is reserved both in and
+# outside the file, the file takes precedence. Default: [class, circuit-id, remote-id, relay-id, client-id,
+# hardware].
 reservation-identifiers: [class, circuit-id, remote-id, relay-id, client-id, hardware]
 
-# Whether the reservations at the top of the file apply. These reservations apply on a whole link if they are
-# enabled for any of its subnets. This key can be set at the top, in shared networks and in subnets; the innermost
-# level takes precedence. Default: on.
+# Whether the reservations at the top of the file apply. If they are enabled for one subnet of a link, they apply on
+# the whole link. This key can be set at the top, in shared networks and in subnets; the innermost level takes
+# precedence. Default: on.
 reservations-global: on
 
 # Whether the reservations in subnets apply. This key can be set at the same levels as `reservations-global`. Even
@@ -828,9 +831,9 @@ reservations-in-subnet: on
 #   `vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, a level or
 #   class that lists an enterprise replaces all sub-options of that enterprise. (RFC 9915 §21)
 # always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
-#   `preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. With
-#   `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else the `hostname` of
-#   its reservation. An inner level cannot undo this key. (RFC 9915 §18.3)
+#   `preference` (feature level 4), the preference is sent in every ADVERTISE, and in every REPLY that has options.
+#   With `client-fqdn` (feature level 10), a client that sends no name is still told its DNS name, or else the
+#   `hostname` of its reservation. An inner level cannot undo this key. (RFC 9915 §18.3)
 # never-send6: IPv6 only. DHCPv6 options that are never sent, even if the client requests them. (RFC 9915 §18.3)
 # server-duids: IPv6 only. DUIDs of the servers that this cluster replaces, so that the cluster answers messages
 #   that are addressed to those servers. New clients get the first DUID. Default: the cluster's own DUID.
