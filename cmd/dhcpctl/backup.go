@@ -428,8 +428,7 @@ get no address from the pools; see dhcpctl cluster status.`,
 			run := exec.Command(service, command...)
 			run.Stdin, run.Stdout, run.Stderr = inv.In, output.Raw(inv.Out), output.Raw(inv.Err)
 			err := run.Run()
-			var ended *exec.ExitError
-			if errors.As(err, &ended) {
+			if _, ended := errors.AsType[*exec.ExitError](err); ended {
 				return invocation.Exit(invocation.ExitRefused)
 			}
 			return err

@@ -661,12 +661,12 @@ func takeConsole(s *node.Settings, word rawValue) error {
 // takeGrants parses VALUE=ACCOUNT pairs. A value may contain =, but an account name cannot.
 func takeGrants(s *node.Settings, word rawValue) error {
 	for _, v := range word.values {
-		i := strings.LastIndexByte(v, '=')
-		if i < 1 || !access.ValidName(v[i+1:]) {
+		value, account, found := strings.CutLast(v, "=")
+		if !found || value == "" || !access.ValidName(account) {
 			return fmt.Errorf("%q: must be a claim value from the provider and an account name, as in "+
 				"netops=operators", v)
 		}
-		s.SignIn.Grants = append(s.SignIn.Grants, sso.Grant{Value: v[:i], Account: v[i+1:]})
+		s.SignIn.Grants = append(s.SignIn.Grants, sso.Grant{Value: value, Account: account})
 	}
 	return nil
 }
