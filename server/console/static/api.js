@@ -51,7 +51,11 @@ function complaintOf({ field, description }) {
   };
 }
 
-/** @type {(e: unknown, status: number) => e is Refused} */
+/**
+ * @param {unknown} e
+ * @param {number} status
+ * @returns {e is Refused}
+ */
 export const hasStatus = (e, status) => e instanceof Refused && e.status === status;
 
 /**

@@ -61,7 +61,8 @@ export async function endLogin() {
     return "";
   } catch (e) {
     if (!(e instanceof Refused && e.status === 409)) {
-      throw new Error("You are still logged in, because this node is not responding. Try again.");
+      const words = "You are still logged in, because this node is not responding. Try again.";
+      throw new Error(words, { cause: e });
     }
     return (
       "This browser is logged out, but the cluster could not revoke the login. The login stays valid " +

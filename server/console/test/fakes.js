@@ -5,13 +5,6 @@ import { setImmediate } from "node:timers/promises";
 /** @typedef {{method: string, path: string, body?: any}} Request */
 /** @typedef {(request: Request) => unknown} Answerer returns a Response, or the content of an answer */
 
-// Browsers have this function, and Node.js since release 21.
-Map.groupBy ??= (items, keyOf) => {
-  const groups = new Map();
-  [...items].forEach((item, i) => groups.set(keyOf(item, i), [...(groups.get(keyOf(item, i)) ?? []), item]));
-  return groups;
-};
-
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"], now: 1_000_000 }));
 afterEach(() => mock.timers.reset());
 
