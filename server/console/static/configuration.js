@@ -179,7 +179,7 @@ const check = (sheet, answer) =>
     const diff = await compared(request).catch((e) => complain(answer, e, sheet.editor));
     if (!diff) return undefined;
     const overtaken = !chosen && diff.base_revision === base.revision && diff.revision !== base.revision;
-    const change = overtaken ? await rebased(request, base.revision) : { request, diff };
+    const change = overtaken ? await rebased({ request, diff }, base.revision) : { request, diff };
     const notice =
       `Revision ${change.diff.revision} was applied while you were editing. Its changes stay, ` +
       `unless they are listed below.`;

@@ -6,7 +6,7 @@ import { ask } from "./dialog.js";
 import { count, el, field, fill, many, person } from "./dom.js";
 import { pageOf } from "./links.js";
 import { manual } from "./manual.js";
-import { compared, rebased } from "./rebase.js";
+import { renewed } from "./rebase.js";
 import { rehearsal } from "./rehearsal.js";
 import { table } from "./table.js";
 
@@ -72,9 +72,8 @@ export function preview(change, comment = "", refreshed = false) {
       return await change.apply({ comment: values.comment, source: request.source, ...guards }, send);
     } catch (e) {
       if (!isOvertaken(e) || send.signal.aborted) throw e;
-      if (diff.changes.length && !(await compared(request)).changes.length)
-        return "The configuration already contains this change."; // For example, the first answer was lost.
-      const fresh = await (change.redraft?.() ?? rebased(request, diff.revision));
+      const fresh = await renewed(change);
+      if (!fresh) return "The configuration already contains this change.";
       const current = change.current == null ? undefined : await currentText();
       send.signal.throwIfAborted();
       return async () => {

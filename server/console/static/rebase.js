@@ -3,6 +3,7 @@
 import { consult, get, Refused } from "./api.js";
 import { merge } from "./merge.js";
 
+/** @typedef {import("./preview.js").Change} Change */
 /** @typedef {import("./preview.js").Diff} Diff */
 /**
  * @typedef {{source?: string, name?: string, expected_revision?: string, rollback_revision?: string}} Request
@@ -21,12 +22,12 @@ const stored = async (revision) => (await get("/v1/config", { revision })).revis
  * rebased returns the request and its diff for a change that was written for the revision base. If the texts
  * cannot be merged, or the change is a rollback, the request stays the same, and the diff lists what it would
  * undo.
- * @param {Request} request
+ * @param {{request: Request, diff: Diff}} plain the change, compared with the current revision
  * @param {string} base
  * @returns {Promise<{request: Request, diff: Diff}>}
  */
-export async function rebased(request, base) {
-  const plain = { request, diff: await compared(request) };
+export async function rebased(plain, base) {
+  const { request } = plain;
   if (!request.source) return plain;
   try {
     const texts = await Promise.all([stored(base), stored(plain.diff.revision)]);
@@ -43,4 +44,16 @@ export async function rebased(request, base) {
     if (e instanceof Refused && [400, 404].includes(e.status)) return plain;
     throw e;
   }
+}
+
+/**
+ * renewed returns the parts of a change that differ after another revision has come first. It returns nothing
+ * if the configuration already contains the change, for example because the first answer was lost.
+ * @param {Pick<Change, "request" | "diff" | "redraft">} change
+ * @returns {Promise<Partial<Change> | undefined>}
+ */
+export async function renewed({ request, diff, redraft }) {
+  const now = await compared(request);
+  if (diff.changes.length && !now.changes.length) return undefined;
+  return redraft?.() ?? rebased({ request, diff: now }, diff.revision);
 }
