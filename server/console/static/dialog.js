@@ -70,6 +70,9 @@ class Dialog {
   opener = document.activeElement;
   edited = false;
   discarding = false; // The user has been asked whether to discard the input.
+  back = el("button", { type: "button" }, "Keep editing");
+  /** @type {HTMLElement | undefined} The field that the user has edited last. */
+  lastField;
   /** @type {Sender | undefined} The sender of the running action. */
   send;
   /** @type {Element | undefined} The line on the page that says that a result will follow. */
@@ -94,6 +97,7 @@ class Dialog {
     };
     this.form.oninput = ({ target }) => {
       this.edited ||= target instanceof Element && !target.matches("[type=search], [type=checkbox]");
+      if (target instanceof HTMLElement) this.lastField = target;
       if (this.discarding) this.say();
     };
     this.form.onclick = ({ target }) => {
@@ -135,6 +139,7 @@ class Dialog {
   /** @param {unknown[]} content */
   say(...content) {
     this.discarding = false;
+    this.back.remove();
     if (this.yes.isConnected) this.no.textContent = "Cancel";
     fill(this.answer, content);
   }
@@ -142,11 +147,18 @@ class Dialog {
   cancel() {
     this.send?.cancel();
     if (!this.edited || this.discarding) return this.finish(false);
-    const question = this.send?.waiting ? alreadySent : "Your input is not saved. Discard it?";
-    this.say(el("p.warn", { role: "alert" }, question));
+    const sent = this.send?.waiting;
+    const before = [...this.answer.childNodes];
+    this.say(el("p.warn", { role: "alert" }, sent ? alreadySent : "Your input is not saved. Discard it?"));
     this.discarding = true;
     this.no.textContent = "Discard";
-    this.no.focus();
+    if (sent) return this.no.focus();
+    this.back.onclick = () => {
+      this.say(before);
+      (this.lastField?.isConnected ? this.lastField : this.no).focus();
+    };
+    this.no.before(this.back);
+    this.back.focus();
   }
 
   /** @param {Act} act */
