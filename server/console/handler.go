@@ -69,6 +69,7 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux.HandleFunc("GET /openapi.json", openAPI)
 	mux.HandleFunc("GET /dhcp.schema.json", configSchema)
 	mux.HandleFunc("GET /reservationfields.js", reservationFields)
+	mux.HandleFunc("GET /session", s.describe)
 	mux.HandleFunc("POST /session", s.begin)
 	mux.HandleFunc("DELETE /session", s.end)
 	mux.Handle("GET "+manual.Path, manual.Handler{

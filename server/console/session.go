@@ -18,6 +18,22 @@ import (
 // sites cannot use.
 type session struct{ access adminv1.AccessServiceClient }
 
+// describe answers like GET /v1/whoami, but with an empty object if nobody is logged in, because a browser
+// logs the status 401 as an error.
+func (s session) describe(w http.ResponseWriter, r *http.Request) {
+	body := []byte("{}")
+	user, err := s.access.WhoAmI(callOf(r), &adminv1.WhoAmIRequest{})
+	if err == nil {
+		body, err = marshal.Marshal(user)
+	}
+	if err != nil && status.Code(err) != codes.Unauthenticated {
+		refuse(w, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(body) // A write fails only if the client has disconnected.
+}
+
 // begin logs in with a name and a password, or with a one-time link, and sets the cookie.
 func (s session) begin(w http.ResponseWriter, r *http.Request) {
 	var body struct{ Name, Password, Link string }

@@ -35,14 +35,17 @@ func TestSession(t *testing.T) {
 		text                     string
 	}{
 		{"a stranger", "GET", "/v1/whoami", "", 401, "log in"},
+		{"no session", "GET", "/session", "", 200, "{}"},
 		{"no JSON", "POST", "/session", "name=ada", 400, "JSON"},
 		{"a wrong password", "POST", "/session", `{"name":"ada","password":"wrong horse"}`, 401, "password"},
 		{"login", "POST", "/session", `{"name":"ada","password":"` + password + `"}`, 200, ""},
 		{"who is it", "GET", "/v1/whoami", "", 200, `"auth_method":"login"`},
 		{"how", "GET", "/v1/whoami", "", 200, `"auth_method":"login"`},
+		{"the session", "GET", "/session", "", 200, `"name":"ada"`},
 		{"a change", "POST", "/v1/leases/10.67.1.5:release", "{}", 200, "LEASE_STATUS_RELEASED"},
 		{"logout", "DELETE", "/session", "", 200, ""},
 		{"a stranger again", "GET", "/v1/whoami", "", 401, ""},
+		{"no session again", "GET", "/session", "", 200, "{}"},
 	} {
 		code, text := n.ask(t, browser, c.method, c.path, c.body)
 		if code != c.code || !strings.Contains(text, c.text) {
