@@ -174,12 +174,6 @@ export const known = (path, values, signal) =>
   get(path, { ...values, stale: cluster.status?.has_quorum === false || null }, signal);
 
 /**
- * orMissing returns the answer to a request, or an empty message if the object does not exist.
- * @type {(request: Promise<Message>) => Promise<Message>}
- */
-export const orMissing = (request) => request.catch((e) => (hasStatus(e, 404) ? {} : Promise.reject(e)));
-
-/**
  * all gets every page of a list. name is the field of the response that holds the list.
  * @type {(path: string, name: string, values?: Message, signal?: AbortSignal) => Promise<any[]>}
  */

@@ -1,9 +1,12 @@
 // The lines of the configuration's text that a change adds and removes.
-import { get, orMissing } from "./api.js";
+import { get } from "./api.js";
 import { el } from "./dom.js";
 
 /** @returns {Promise<string>} the text of the configuration in force, or no text if there is none */
-export const currentText = async () => (await orMissing(get("/v1/config"))).revision?.source ?? "";
+export async function currentText() {
+  const { revisions } = await get("/v1/config/revisions", { page_size: 1 });
+  return revisions.length ? (await get("/v1/config")).revision.source : "";
+}
 
 /**
  * changedLines shows the lines that differ between two texts, with one line of context above. It ignores the

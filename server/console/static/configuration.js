@@ -1,6 +1,6 @@
 // The configuration page: edit the configuration, compare it with the active revision, apply it, and roll it
 // back.
-import { hasStatus, known, may, me, orMissing, Refused } from "./api.js";
+import { hasStatus, known, may, me, Refused } from "./api.js";
 import { ask } from "./dialog.js";
 import { el, fill, many, person, word } from "./dom.js";
 import { newEditor } from "./editor.js";
@@ -145,7 +145,7 @@ function sheetOf(state, left) {
       revisions: [newest],
     } = await known("/v1/config/revisions", {}, signal);
     if (newest?.revision === inForce.revision) return inForce;
-    return (await orMissing(known("/v1/config", {}, signal))).revision ?? {};
+    return newest ? (await known("/v1/config", {}, signal)).revision : {};
   };
   const renew = keep(state, left, load, (now) => {
     const untouched = !draft && !text.chosen && editor.text() === text.source;

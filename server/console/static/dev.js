@@ -1,5 +1,5 @@
 // The controls of the simulated site, and the measurements of its devices. A real node has neither.
-import { consult, get, hasStatus } from "./api.js";
+import { consult, get, hasStatus, me } from "./api.js";
 import { count, el, write } from "./dom.js";
 import { simulated } from "./mode.js";
 import { keep } from "./refresh.js";
@@ -88,7 +88,7 @@ function storyOf({ failover, devices, nodes }) {
  * @param {AbortSignal} left
  */
 export function devPanel(place, left) {
-  if (!simulated) return;
+  if (!simulated || me.auth_method !== "token") return; // The printed link contains a token.
   const allowed = new AbortController();
   /** @type {((state: State) => void) | undefined} */
   let show;

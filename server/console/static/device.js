@@ -10,7 +10,8 @@ import { keepHistory, rowMenu, statusOf } from "./leases.js";
 import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { keep } from "./refresh.js";
-import { relayValue, reservationOf, reservationTable, reserve } from "./reservations.js";
+import { readableKey, relayValue } from "./relayids.js";
+import { reservationOf, reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
 import { allSubnets } from "./search.js";
 import { subnetTable, subnetsWith } from "./subnets.js";
@@ -59,8 +60,8 @@ export function device(place, what, _, left) {
       }
       if (devices.length === 1) {
         const [d] = devices;
-        fill(title, "Device / ", d.name || el("span.mono", {}, d.key));
-        document.title = `${d.name || d.key} · Port67`;
+        fill(title, "Device / ", d.name || el("span.mono", {}, readableKey(d.key)));
+        document.title = `${d.name || readableKey(d.key)} · Port67`;
         shown ??= pageOfDevice(d, left);
         shown.show(d, missing);
         if (!shown.element.isConnected) fill(body, shown.element);
@@ -92,10 +93,10 @@ const choice = (devices) =>
     table("Devices",
       ["Name", "Addresses", "Status", "Identifier", "-Circuit", "-Last message"],
       devices.map((d) => [
-        el(d.name ? "a" : "a.mono", { href: deviceOf(d.key) }, d.name || d.key),
+        el(d.name ? "a" : "a.mono", { href: deviceOf(d.key) }, d.name || readableKey(d.key)),
         el("span.mono", {}, addressesOf(d).join(", ")),
         standingOf(d, devices),
-        d.name && el("span.mono", {}, d.key),
+        d.name && el("span.mono", {}, readableKey(d.key)),
         relayValue(latest(d, "circuit_id")),
         d.last_messages[0]?.summary,
       ]),

@@ -5,7 +5,8 @@ import { ask } from "./dialog.js";
 import { ago, count, el, field, fill, many, word } from "./dom.js";
 import { labeled } from "./labels.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
-import { relayValue, warned } from "./reservations.js";
+import { readableKey, relayValue } from "./relayids.js";
+import { warned } from "./reservations.js";
 import { perform } from "./results.js";
 import { mayIn } from "./rights.js";
 import { search, searchField, subnetChoice } from "./search.js";
@@ -236,7 +237,7 @@ const nameOf = (d, chosen) =>
       el(
         d.name ? "a.title" : "a.title.mono",
         { href: deviceOf(d.key), title: d.name },
-        el("bdi", {}, d.name || d.key)),
+        el("bdi", {}, d.name || readableKey(d.key))),
       d.reserved && el("span.icon.pin.faint", { role: "img", "aria-label": "reserved", title: "reserved" }),
       labelsOf(d).map((l) => el("span.tag", {}, l))));
 
@@ -308,7 +309,7 @@ function selection() {
         type: "checkbox",
         value: d.key,
         checked: chosen.has(d.key),
-        "aria-label": `Select ${d.name || d.key}`,
+        "aria-label": `Select ${d.name || readableKey(d.key)}`,
         onchange: () => {
           if (!chosen.delete(d.key)) chosen.set(d.key, d);
           mark();

@@ -2,6 +2,7 @@
 import { cluster, get } from "./api.js";
 import { el } from "./dom.js";
 import { deviceOf, pageOfNode, pageOfSubnet } from "./links.js";
+import { readableKey } from "./relayids.js";
 
 /**
  * @typedef {{ devices: { key: string, name: string, address: string }[], subnets: { prefix: string,
@@ -35,8 +36,8 @@ async function choicesFor(text) {
     ...devices.map((d) => ({
       href: deviceOf(d.key),
       kind: "device",
-      title: d.name || d.key,
-      details: [d.address, d.name && d.key].filter(Boolean),
+      title: d.name || readableKey(d.key),
+      details: [d.address, d.name && readableKey(d.key)].filter(Boolean),
     })),
   ];
 }

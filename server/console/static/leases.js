@@ -1,13 +1,15 @@
 // The lease search, and the page of one address with its history and actions.
 import { inRange } from "./addresses.js";
-import { all, get, known, orMissing } from "./api.js";
+import { all, get, known } from "./api.js";
 import { answerOf, blocksOf, freeButton } from "./blocked.js";
 import { ask } from "./dialog.js";
 import { ago, count, el, facts, fill, many, person, span, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
+import { leaseAt } from "./lookup.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
-import { change, clientOf, end, relayValue, reservationOf, reserve } from "./reservations.js";
+import { relayValue } from "./relayids.js";
+import { change, clientOf, end, reservationOf, reserve } from "./reservations.js";
 import { mayAt, mayChangeReservation } from "./rights.js";
 import { allSubnets, lister, search, searchField, subnetChoice } from "./search.js";
 import { keepTable, table } from "./table.js";
@@ -167,10 +169,7 @@ export function lease(place, what, _, left) {
   const [exclusion, body, history] = [el("div", {}), el("div", {}), el("div", {})];
   place.append(exclusion, body, history);
   const load = (/** @type {AbortSignal} */ signal) =>
-    Promise.all([
-      orMissing(known("/v1/leases/" + encodeURIComponent(what), {}, signal)),
-      known("/v1/reservations", { search: what }, signal),
-    ]);
+    Promise.all([leaseAt(what, signal), known("/v1/reservations", { search: what }, signal)]);
   view(body, left, load, ([{ lease: l, last_message: heard }, { reservations }]) => {
     const r = reservations.find((/** @type {Message} */ r) => r.address === what || r.prefix === what);
     return [

@@ -2,6 +2,7 @@
 import { all, get } from "./api.js";
 import { el, fill, word } from "./dom.js";
 import { leasesOf, pageOfSubnet } from "./links.js";
+import { subnetLoader } from "./lookup.js";
 import { view } from "./view.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -25,8 +26,9 @@ function bounds(range) {
 export function map(place, name, parameters, left) {
   const body = el("div", {});
   place.append(body);
+  const loadSubnet = subnetLoader(name);
   view(body, left,
-    (signal) => load(name, parameters.get("from"), signal),
+    (signal) => load(loadSubnet, parameters.get("from"), signal),
     (data) => {
       const { prefix } = data.subnet;
       if (!data.shown) return location.replace(leasesOf(prefix)); // An IPv6 subnet has too many addresses.
@@ -43,13 +45,13 @@ export function map(place, name, parameters, left) {
 
 /**
  * load returns a subnet, and the block that contains the address from.
- * @param {string} name the prefix or the name of the subnet
+ * @param {ReturnType<typeof subnetLoader>} loadSubnet
  * @param {string | null} from
  * @param {AbortSignal} signal
  * @returns {Promise<{subnet: Subnet, shown?: Block}>}
  */
-async function load(name, from, signal) {
-  const { subnet } = await get("/v1/subnets/" + encodeURIComponent(name), { stale: true }, signal);
+async function load(loadSubnet, from, signal) {
+  const subnet = await loadSubnet(signal);
   if (subnet.prefix.includes(":")) return { subnet };
   const [address, length] = subnet.prefix.split("/");
   const begin = number(address);

@@ -14,6 +14,7 @@ import { el, field, fill, lines, listed } from "./dom.js";
 import { labeled, labelsOf } from "./labels.js";
 import { menu } from "./menu.js";
 import { optionFields, optionsOf } from "./options.js";
+import { readable } from "./relayids.js";
 import { Conflict, discard, editsBetween, keyOf, save } from "./reservationedits.js";
 import { columns } from "./reservationfields.js"; // The node generates this module.
 import { importTable } from "./reservationtable.js";
@@ -113,15 +114,6 @@ export function reservationTable(list, none = "No matching reservations.", optio
       ],
     }),
   );
-}
-
-/**
- * readable returns an option 82 value of a reservation, which the API has in hex digits, as text if possible.
- * @param {string} digits
- */
-function readable(digits) {
-  const text = digits.replace(/../g, (pair) => String.fromCharCode(parseInt(pair, 16)));
-  return /^[ -~]+$/.test(text) && !text.startsWith("hex:") ? relayValue(text) : digits;
 }
 
 /**
@@ -464,13 +456,3 @@ export const end = (r) =>
     });
     return () => ask(`Delete the reservation of ${nameOf(r)}?`, content, "Delete", act, true);
   });
-
-/**
- * relayValue returns a circuit ID or remote ID as it can be typed into a reservation: text that resembles hex
- * digits gets the prefix text:.
- * @param {string} [shown]
- */
-export function relayValue(shown) {
-  const bare = /\/|[^0-9a-f:. -].*[^0-9a-f:. -]/i.test(shown ?? "") && !/^(text:|0x| )| $/.test(shown ?? "");
-  return !shown || bare || shown.startsWith("hex:") ? shown : "text:" + shown;
-}

@@ -2,6 +2,7 @@
 import { get, may } from "./api.js";
 import { count, el, facts, fill, many, span, svg } from "./dom.js";
 import { devicesOf, go, leasesOf, pageOfSubnet } from "./links.js";
+import { subnetLoader } from "./lookup.js";
 import { menu } from "./menu.js";
 import { reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
@@ -89,9 +90,10 @@ function subnetPage(place, name, parameters, left) {
     document.title = `${text} · Port67`;
   };
   entitle(name);
+  const loadSubnet = subnetLoader(name);
   const reservations = lister("/v1/reservations", "reservations", { subnet: name, stale: true });
   const load = async (/** @type {AbortSignal} */ signal) => {
-    const { subnet } = await get("/v1/subnets/" + encodeURIComponent(name), { stale: true }, signal);
+    const subnet = await loadSubnet(signal);
     const [usage, reserved] = await Promise.all([
       get(`/v1/subnets/${subnet.prefix}:usage`, {}, signal),
       reservations(signal),

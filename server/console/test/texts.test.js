@@ -5,6 +5,7 @@ import { get } from "../static/api.js";
 import { labeled, labelsOf } from "../static/labels.js";
 import { routeOf } from "../static/links.js";
 import { merge } from "../static/merge.js";
+import { readableKey } from "../static/relayids.js";
 import { fakeNode } from "./fakes.js";
 
 test("a merge has the changes of both texts", () => {
@@ -51,4 +52,15 @@ test("times in the node's sentences are local, and times in the user's data stay
   const data = { note: utc, source: utc, labels: { text: utc }, mutes: [{ reason: utc }] };
   fakeNode(() => ({ advice: [utc], ...data }));
   assert.deepEqual(await get("/v1/devices"), { advice: ["until 2027-01-06 06:00:07"], ...data });
+});
+
+test("the key of a switch port is shown as text if it is readable", () => {
+  for (const [key, want] of [
+    ["circuit-id:4769312f302f37", "circuit-id:Gi1/0/7"],
+    ["remote-id:3132", "remote-id:text:12"],
+    ["circuit-id:000400010007", "circuit-id:000400010007"],
+    ["id:4769312f302f37", "id:4769312f302f37"],
+  ]) {
+    assert.equal(readableKey(key), want);
+  }
 });
