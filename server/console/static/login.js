@@ -1,6 +1,7 @@
 // The login page, and the ways in and out of a login.
 import { consult, get, read, Refused } from "./api.js";
 import { el, field, fill, problem } from "./dom.js";
+import { forgetAccount } from "./ownaccount.js";
 import { view } from "./view.js";
 
 /**
@@ -41,7 +42,8 @@ export function loginPage(place, left, unsaved, enter) {
     ({ name, url }) => url && el("a", { href: url, target: unsaved && "_blank" }, `Sign in with ${name}`),
     { every: 10_000 });
   if (!unsaved) return;
-  addEventListener("focus", () => get("/v1/whoami").then(enter, () => {}), { signal: left });
+  addEventListener("focus", () => get("/session").then(({ name }) => name && enter(), () => {}),
+    { signal: left });
 }
 
 /** followLink logs in with the one-time link in the URL, if there is one, and removes it from the URL. */
@@ -49,6 +51,7 @@ export async function followLink() {
   const link = location.hash.match(/^#\/link\/(.+)/)?.[1];
   if (!link) return;
   history.replaceState(null, "", "#/");
+  forgetAccount();
   await consult("/session", { link });
 }
 

@@ -1,6 +1,6 @@
 // The application frame: routing between the pages, and between the console and its login page.
 import { accounts, ownPassword } from "./accounts.js";
-import { get, hasStatus, may, me } from "./api.js";
+import { get, may, me } from "./api.js";
 import { audit } from "./audit.js";
 import { configuration, forget, hasDraft } from "./configuration.js";
 import { device } from "./device.js";
@@ -23,9 +23,10 @@ import { names } from "./names.js";
 import { nodes } from "./nodes.js";
 import { showDoubts, showNotice } from "./notice.js";
 import { overview } from "./overview.js";
+import { describeRights, forgetAccount } from "./ownaccount.js";
 import { keep, renewAll } from "./refresh.js";
 import { reservations } from "./reservations.js";
-import { clearResults, clearSecrets, perform, reportError } from "./results.js";
+import { clearResults, clearSecrets, perform, report, reportError } from "./results.js";
 import { subnets } from "./subnets.js";
 import { keepTopBar } from "./topbar.js";
 
@@ -126,6 +127,7 @@ function showLogin() {
   session.abort();
   suspendDialogs();
   clearSecrets();
+  forgetAccount();
   header.hidden = true;
   showNotice();
   document.title = "Log in · Port67";
@@ -137,21 +139,21 @@ function showLogin() {
 
 /** identify asks who the user is, until the node answers. It then shows the console or the login page. */
 function identify(cookieDeleted = false) {
-  const failed = (/** @type {Error} */ error) => {
-    if (!hasStatus(error, 401)) return;
+  const proceed = (/** @type {import("./api.js").Message} */ user) => {
+    if (user.name) return enter(user);
     if (cookieDeleted) return showLogin();
     nextPage();
     // An expired cookie takes precedence over the browser's client certificate.
     endLogin().then(() => identify(true), showLogin);
   };
-  keep(content, nextPage(), (signal) => get("/v1/whoami", {}, signal), enter, { every: 1000, failed });
+  keep(content, nextPage(), (signal) => get("/session", {}, signal), proceed, { every: 1000 });
 }
 
 /** @param {import("./api.js").Message} user */
 function enter(user) {
   const sameUser = user.name === me.name;
   if (!sameUser) forget();
-  Object.assign(me, { expire_time: null }, user);
+  Object.assign(me, { expire_time: null, account_change_time: null }, user);
   fill(
     part("header nav"),
     tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
@@ -167,14 +169,24 @@ function enter(user) {
   header.hidden = false;
   session.abort();
   session = new AbortController();
-  keepTopBar(session.signal, { expired: showLogin, rightsChanged: show });
+  keepTopBar(session.signal, { expired: showLogin, rightsChanged });
   show();
   resumeDialogs(sameUser);
 }
 
+function rightsChanged() {
+  show();
+  report(describeRights(me));
+}
+
 /** @returns {Promise<import("./results.js").Result>} */
 async function logOut() {
-  const warning = await endLogin();
+  session.abort(); // The node would refuse all requests that arrive after the logout.
+  nextPage();
+  const warning = await endLogin().catch((e) => {
+    enter({ ...me });
+    throw e;
+  });
   forget();
   showLogin();
   return warning ? { words: warning, kind: "problem" } : { words: "You are logged out." };

@@ -5,6 +5,7 @@ import { cluster, get, hasStatus, me, Refused, Unanswered } from "./api.js";
 import { followMembers } from "./blocked.js";
 import { el, fill, many, quorumClass, write } from "./dom.js";
 import { noticeOf, showNotice } from "./notice.js";
+import { rightsOf, watchUser } from "./ownaccount.js";
 import { doubtAll, keep, renewAll } from "./refresh.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -73,18 +74,18 @@ export function keepTopBar(left, { expired, rightsChanged }) {
   const pace = { every: 1000, patience: 3000, limit: 2000, failed };
   keep(margin, left, (signal) => get("/v1/cluster", {}, signal), show, pace);
 
-  const rights = () => JSON.stringify([me.role, me.subnets]);
   const load = (/** @type {AbortSignal} */ signal) =>
-    Promise.all([get("/v1/alarms", {}, signal), get("/v1/whoami", {}, signal)]);
+    Promise.all([get("/v1/alarms", {}, signal), watchUser(me, signal)]);
   const critical = part("#critical");
   const grey = () => critical.classList.toggle("old", true); // The margin gives the reason.
   keep(critical, left, load,
     ([{ alarms }, user]) => {
-      const before = rights();
+      const before = rightsOf(me);
       critical.classList.remove("old");
       showCritical(alarms);
       Object.assign(me, user);
-      if (rights() !== before) rightsChanged();
+      if (cluster.status && condition !== "silent") showNotice(...noticeOf(cluster.status));
+      if (rightsOf(me) !== before) rightsChanged();
     },
     { failed: grey });
 }
