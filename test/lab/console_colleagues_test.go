@@ -52,7 +52,7 @@ func (b serverRoom) ctl(args ...string) {
 // colleague adds an editor, and starts a browser for that account.
 func colleague(r *rig, name string, flags ...string) serverRoom {
 	r.t.Helper()
-	b := serverRoom{browser: newBrowser(r.t, func(any) {}), rig: r}
+	b := serverRoom{browser: newBrowser(r.t), rig: r}
 	secret := filepath.Join(r.Dir(), "password")
 	r.must(os.WriteFile(secret, []byte(colleaguePassword), 0o600))
 	b.ctl(append([]string{"user", "add", name, "--role", "editor", "--password-file", secret}, flags...)...)
@@ -173,6 +173,7 @@ func (b serverRoom) previews() {
 }
 
 func shareSubnet(ada, bob serverRoom, s sharedSubnet) {
+	bob.log.provoke(refusalErrors(400, "/v1/config:apply"))
 	ada.previewSubnet(s, "name", s.name+"-hall")
 	bob.previewSubnet(s, "note", "new")
 	bob.fill("comment", "ticket 7")
@@ -219,6 +220,7 @@ func shareText(ada, bob serverRoom, s sharedSubnet) {
 	ada.reads("dialog", "subnet "+s.added[1]+"would be removedthe change by bob in revision")
 	ada.picture("colleague-undone")
 	ada.ctl("subnet", "delete", s.added[0], "--yes")
+	ada.log.provoke(refusalErrors(400, "/v1/config:rollback"))
 	ada.press("Roll back")
 	ada.reads("dialog", "This is a fresh preview")
 	ada.submit("Roll back")

@@ -92,7 +92,7 @@ func (b *browser) pressByKeyboard(text string) {
 //lab:heavy
 func TestDemo(t *testing.T) {
 	link := startDemo(t)
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
 	desk := look{"desk", "light", 1280, 830}
 	b.wear(desk)
 	b.do("open the link", chromedp.Navigate(link))
@@ -110,6 +110,7 @@ func TestDemo(t *testing.T) {
 
 	b.do("note the state", chromedp.Evaluate[chromedp.Void](
 		`window.leader = document.querySelector(".topology .is-leader .name").textContent.slice(2)`))
+	b.log.provoke(outageErrors)
 	b.pressByKeyboard("Stop the leader")
 	b.until(`text(".topology .node.is-bad").includes(leader) && text(".topology .is-leader")`)
 	b.until(`text(".survival").includes("can lose no more nodes. 2 of 3 nodes running")`)

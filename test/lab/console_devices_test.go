@@ -15,15 +15,13 @@ import (
 //
 //lab:heavy
 func TestDevices(t *testing.T) {
-	var faults faultList
 	link := startDemo(t)
-	b := newBrowser(t, faults.hear)
+	b := newBrowser(t)
 	b.wear(look{"desk", "light", 1280, 800})
 	b.do("open the link", chromedp.Navigate(link))
 	b.see("This is a simulation")
 	b.pressByKeyboard("Plant faults")
 	b.open("All devices")
-	faults.take() // Discard the errors of requests made before the login.
 	rows := func(want string) {
 		t.Helper()
 		b.until(`[...document.querySelectorAll(".devices .title")].map((a) => a.text).join() === "` + want + `"`)
@@ -81,7 +79,4 @@ func TestDevices(t *testing.T) {
 	b.until(`["pools", "routers"].map((n) => document.querySelector("dialog [name=" + n + "]").value).join() === "10.99.0.128-10.99.0.254,10.99.0.1"`)
 	b.press("Preview")
 	b.until(`text("dialog .verdict").includes("3 get an address for the first time")`)
-	for _, f := range faults.take() {
-		t.Error(f)
-	}
 }

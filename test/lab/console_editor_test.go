@@ -56,6 +56,7 @@ func (b *browser) editLargeText() {
 	b.t.Helper()
 	b.open("Configuration")
 	b.see(", in force")
+	b.log.provoke(refusalErrors(400, "/v1/config:diff"))
 	b.do("a large text", chromedp.SetValue(".editor textarea",
 		strings.Repeat("# "+strings.Repeat("x", 97)+"\n", 10_400)+"leese: {}\n"))
 	b.press("Preview")

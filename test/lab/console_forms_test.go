@@ -68,11 +68,13 @@ func (b *browser) fill(field, value string) {
 //lab:heavy
 func TestForms(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output(), Nodes: 1})
-	defer l.Close()
+	t.Cleanup(func() { closeLab(t, l) })
 	addAdministrator(t, l, "ada", "correct horse")
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
 	b.logIn(l.Node(1), "ada", "correct horse")
 
+	b.log.provoke(refusalErrors(400, "/v1/(reservations|subnets:draft|accounts)"),
+		refusalErrors(409, "/v1/(subnets:draft|accounts)"))
 	b.open("Reservations")
 	b.press("New reservation…")
 	b.fill("address", "10.67.0.50")

@@ -29,7 +29,7 @@ const lateChangesScript = `(() => {
 //lab:heavy
 func TestLoginLink(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
-	defer closeLab(t, l)
+	t.Cleanup(func() { closeLab(t, l) })
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -50,7 +50,7 @@ func TestLoginLink(t *testing.T) {
 	_, err = l.Ctl(t.Context(), maker, "import", "csv", devices, "--apply")
 	must(err)
 
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
 	b.openLink(l.Node(maker%3+1), link)
 	b.do("delay the changes", chromedp.Evaluate[chromedp.Void](lateChangesScript))
 	b.open("Configuration")
@@ -79,7 +79,8 @@ func TestLoginLink_WithoutQuorum(t *testing.T) {
 	o.sees("dhcpctl lease list", `10\.67\.1\.7`)
 	r.must(r.Node(1).Kill())
 	r.must(r.Node(2).Kill())
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
+	b.log.provoke(outageErrors)
 	notice := func(text string) {
 		t.Helper()
 		b.do("the notice "+text, chromedp.WaitVisible(`//aside/p[contains(text(), "`+text+`")]`))

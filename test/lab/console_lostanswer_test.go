@@ -75,6 +75,7 @@ func TestLostAnswer(t *testing.T) {
 	b.fill("prefix", "10.79.0.0/24")
 	b.press("Preview")
 	b.reads("dialog .verdict", "No client was compared.")
+	b.log.provoke(outageErrors, refusalErrors(400, "/v1/config:apply"))
 	line.fault.Store(new(func() {}))
 	b.press("Apply")
 	b.reads("dialog .problem", "Outcome unknown")

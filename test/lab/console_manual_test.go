@@ -13,8 +13,8 @@ import (
 // TestManual searches the manual in a browser without a login, and follows links that leave the guide.
 func TestManual(t *testing.T) {
 	l := newLab(t, Options{Nodes: 1, Log: t.Output()})
-	defer closeLab(t, l)
-	b := newBrowser(t, func(any) {})
+	t.Cleanup(func() { closeLab(t, l) })
+	b := newBrowser(t)
 	manual := "https://" + forward(t, l.Node(1), l.Node(1).Addr+":6702") + "/manual/"
 	for i, c := range []struct{ query, page string }{
 		{"add node", "install.md"},

@@ -30,7 +30,7 @@ const (
 //lab:heavy
 func TestNewcomer(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
-	defer closeLab(t, l)
+	t.Cleanup(func() { closeLab(t, l) })
 	for name, text := range map[string]string{
 		"dhcp.xml": newcomerExport, "leases.csv": newcomerLeases, "devices.csv": newcomerDevices,
 	} {
@@ -60,7 +60,7 @@ func TestNewcomer(t *testing.T) {
 		}
 	}
 
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
 	b.openLink(l.Node(1), out)
 	for _, c := range []struct{ typed, address string }{
 		{"scanner", "10.67.0.111"}, {"Scanner at the lift", "10.67.0.111"}, {"02:67:00:00:01:01", "10.67.0.111"},

@@ -37,7 +37,7 @@ func (p *prometheus) shows(t *testing.T, query string, want bool) {
 //lab:heavy
 func TestOutage_AndTheMorningAfter(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
-	defer l.Close()
+	t.Cleanup(func() { closeLab(t, l) })
 	ctx, must := t.Context(), func(err error) {
 		t.Helper()
 		if err != nil {
@@ -56,7 +56,7 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 		}))
 	}
 	addAdministrator(t, l, "ada", "correct horse")
-	p, b := startPrometheus(t, l), newBrowser(t, func(any) {})
+	p, b := startPrometheus(t, l), newBrowser(t)
 	b.logIn(l.Node(1), "ada", "correct horse")
 	b.see("No alarms")
 	b.until(`!/not known yet whether|no new client/i.test(text("main"))`)
@@ -65,6 +65,7 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 	b.open("Overview")
 	says(1, `^OK: no problem is known`, "status")
 
+	b.log.provoke(outageErrors)
 	must(errors.Join(l.Node(2).Kill(), l.Node(3).Kill()))
 	client := startClient(t, l, addHost(t, l, "", LAN, ""), Udhcpc, 3600)
 	defer client.End()
@@ -98,7 +99,7 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 	says(2, `(?s)became the leader.*`+outage, "alarm", "history")
 	says(2, `^DHCP WARNING - node n1 is not responding`, "check", "cluster")
 	p.shows(t, `ALERTS{alertname="Port67NoMargin"}`, true)
-	b = newBrowser(t, func(any) {})
+	b = newBrowser(t)
 	b.logIn(l.Node(2), "ada", "correct horse")
 	b.until(`document.querySelector(".plot .mark.critical") && text(".mark-legend").includes("critical alarm")`)
 	b.do("unfold the alarm", click(`//summary[contains(., "Node n1 is not responding")]`))

@@ -8,14 +8,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/performance"
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -114,7 +111,7 @@ var crowdedPages = []struct{ name, act, text string }{
 //lab:heavy
 func TestPages(t *testing.T) {
 	l := newLab(t, Options{Nodes: 1, Config: crowdedConfig(), Log: t.Output()})
-	defer closeLab(t, l)
+	t.Cleanup(func() { closeLab(t, l) })
 	fillCrowded(t, l.Node(1))
 	must := func(err error) {
 		t.Helper()
@@ -125,11 +122,9 @@ func TestPages(t *testing.T) {
 	link, err := l.Ctl(t.Context(), 1, "console")
 	must(err)
 
-	var faults faultList
-	b := newBrowser(t, faults.hear)
+	b := newBrowser(t)
 	b.openLink(l.Node(1), link)
 	b.see("Leases per second")
-	faults.take() // Discard the errors of requests made before the login.
 	b.do("measure", chromedp.Evaluate[chromedp.Void](settle), chromedp.Evaluate[chromedp.Void](noteClicks),
 		func(ctx context.Context, _ *chromedp.Target) (none chromedp.Void, err error) {
 			_, err = chromedp.Call(ctx, performance.Enable, performance.EnableParams{})
@@ -154,9 +149,6 @@ func TestPages(t *testing.T) {
 				if size.name == "phone-dark" || size.name == "desktop-light" {
 					b.walk(p.name, size)
 					b.runAxe(p.name + " on a " + size.name)
-				}
-				for _, f := range faults.take() {
-					t.Errorf("%s on a %s: %s", p.name, size.name, f)
 				}
 			}
 		}
@@ -228,42 +220,6 @@ func stallTime() time.Duration {
 	var microseconds time.Duration
 	fmt.Sscan(total, &microseconds)
 	return microseconds * time.Microsecond
-}
-
-// faultList collects the script errors and failed requests of a browser.
-type faultList struct {
-	mu    sync.Mutex
-	texts []string
-}
-
-// hear receives all events of a tab and records the errors.
-func (f *faultList) hear(event any) {
-	text := ""
-	switch e := event.(type) {
-	case *runtime.EventExceptionThrown:
-		text = fmt.Sprintf("script: %s %+v", e.ExceptionDetails.Text, e.ExceptionDetails.Exception)
-	case *network.EventResponseReceived:
-		if e.Response.Status >= 400 {
-			text = fmt.Sprintf("%s: status %d", e.Response.URL, e.Response.Status)
-		}
-	case *network.EventLoadingFailed:
-		if !e.Canceled { // Leaving a page cancels its requests, which is not an error.
-			text = "request: " + e.ErrorText
-		}
-	}
-	if text != "" {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.texts = append(f.texts, text)
-	}
-}
-
-func (f *faultList) take() []string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	texts := f.texts
-	f.texts = nil
-	return texts
 }
 
 // crowdedConfig returns a configuration with one large subnet and many small subnets.

@@ -17,6 +17,7 @@ func TestConsole_Restart(t *testing.T) {
 	b := colleague(r, "ada")
 	b.logIn(r.Node(1), "ada", colleaguePassword)
 	b.until(`document.querySelector(".alarm-state.good")`)
+	b.log.provoke(outageErrors)
 	for _, n := range r.Nodes() {
 		r.must(n.Kill())
 	}
@@ -36,6 +37,7 @@ func TestConsole_Restart(t *testing.T) {
 	b.until(`document.querySelector("#doubts").hidden && text("#margin").includes("can lose 1 more node")`)
 	b.see("No reservations yet.")
 
+	b.log.provoke(refusalErrors(401, "/v1/"))
 	b.do("end the login", chromedp.Evaluate[chromedp.Void](
 		`fetch("/session", {method: "DELETE"}).then(() => {})`, chromedp.EvalAwaitPromise))
 	b.see("Your login has ended")

@@ -76,7 +76,7 @@ func (b serverRoom) confirm(button, warning, picture string) {
 //lab:heavy
 func TestConsole_Servers(t *testing.T) {
 	r := newBareRig(t, Options{Config: serverRoomConfig})
-	b := serverRoom{browser: newBrowser(t, func(any) {}), rig: r}
+	b := serverRoom{browser: newBrowser(t), rig: r}
 	r.must(addHost(t, r.Lab, "agent", LAN, "10.67.0.250/16").In(func() (err error) {
 		b.agent, err = net.ListenUDP("udp4", &net.UDPAddr{Port: 67})
 		return err
@@ -187,8 +187,10 @@ func (b serverRoom) replaceWithoutNode() {
 	b.choose("10.71.0.14", "Change")
 	b.fill("hardware", serverCard(0x24))
 	b.tick("old_device_gone")
+	b.log.provoke(outageErrors)
 	b.rig.must(b.rig.Node(3).Kill()) // The open form must notice that.
 	b.reads("dialog .without-nodes", "without n3")
+	b.log.provoke(refusalErrors(400, "/v1/reservations/"))
 	b.press("Change")
 	b.reads("dialog .problem, dialog .wrong", "n3")
 	b.picture("rack-refused")

@@ -39,9 +39,9 @@ type dailyJobs struct {
 //lab:heavy
 func TestConsoleSubnetsAndDevices(t *testing.T) {
 	l := newLab(t, Options{Nodes: 1, IPv6: true, Config: dailyConfig, Log: t.Output()})
-	defer l.Close()
-	ada := dailyJobs{newBrowser(t, func(any) {}), l}
-	bob := dailyJobs{newBrowser(t, func(any) {}), l}
+	t.Cleanup(func() { closeLab(t, l) })
+	ada := dailyJobs{newBrowser(t), l}
+	bob := dailyJobs{newBrowser(t), l}
 	ada.enterAs("ada", "--role", "administrator")
 	bob.enterAs("bob", "--role", "editor")
 
@@ -59,6 +59,7 @@ func TestConsoleSubnetsAndDevices(t *testing.T) {
 	ada.deleteWithReservation("10.70.0.0/24", "10.70.0.5")
 	ada.deleteWithReservation("2001:db8:70::/64", "2001:db8:70::5")
 
+	bob.log.provoke(refusalErrors(401, "/v1/"))
 	bob.do("log out", chromedp.Evaluate[chromedp.Void](`fetch("/session", {method: "DELETE"}).then(() => {})`, chromedp.EvalAwaitPromise))
 	bob.enterAs("cy", "--role", "editor", "--subnet", "2001:db8:67::/64")
 	for page, want := range map[string]string{"subnets/10.67.0.0/24": "", "subnets/2001:db8:67::/64": "New reservation…"} {
@@ -203,6 +204,7 @@ func (j dailyJobs) deleteWithReservation(subnet, address string) {
 	j.choose(subnet, "Delete subnet")
 	j.until(`text("dialog").includes("Also delete 1 reservation")`)
 	j.do("delete it too", click(`//dialog//input[@name="delete_records"]`))
+	j.log.provoke(refusalErrors(400, "/v1/config:apply"))
 	j.ctl("block", "add", serverCard(uint8(len(subnet)))) // An unrelated revision comes first.
 	j.press("Delete")
 	j.until(`text("dialog").includes("This is a fresh preview")`)

@@ -44,7 +44,7 @@ subnets:
   - {prefix: 10.67.0.0/16, name: Küche 1/Ost, pools: [10.67.1.0-10.67.1.99]}
   - {prefix: 10.70.0.0/24, name: cameras, pools: [10.70.0.10-10.70.0.19]}
 `})
-	defer closeLab(t, l)
+	t.Cleanup(func() { closeLab(t, l) })
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -58,7 +58,7 @@ subnets:
 	defer client.End()
 	link, err := l.Ctl(t.Context(), 1, "console")
 	must(err)
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
 	b.openLink(l.Node(1), link)
 	_, err = client.Await(t.Context(), "bound", pageTime)
 	must(err)
@@ -98,6 +98,7 @@ subnets:
 		chromedp.WaitVisible(`//h1/span[text()="10.67.0.0/16"]`), chromedp.WaitVisible(`//h2[text()="Pools"]`))
 	b.do("open the map by name", script(`location.hash = "#/map/cameras"`),
 		chromedp.WaitVisible(`a[href="#/leases/10.70.0.10"]`))
+	b.log.provoke(refusalErrors(400, "/v1/subnets/camers"))
 	b.do("mistype a name", script(`location.hash = "#/map/camers"`))
 	b.see("use one of 10.70.0.0/24 (cameras)")
 }

@@ -17,7 +17,7 @@ import (
 //lab:heavy
 func TestTeamAccounts(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
-	defer closeLab(t, l)
+	t.Cleanup(func() { closeLab(t, l) })
 	ctl := func(node int, args ...string) string {
 		t.Helper()
 		out, err := l.Ctl(t.Context(), node, args...)
@@ -36,7 +36,7 @@ func TestTeamAccounts(t *testing.T) {
 	}
 	link := ctl(1, "--server", l.Node(1).Addr+":6702", "--ca", filepath.Join(l.Node(1).Data(), "ca.crt"), "--token-file", token, "console")
 
-	ada, bob := newBrowser(t, func(any) {}), newBrowser(t, func(any) {})
+	ada, bob := newBrowser(t), newBrowser(t)
 	ada.openLink(l.Node(2), link)
 	bob.logIn(l.Node(3), "bob", "correct horse")
 	ada.open("Accounts")
@@ -53,6 +53,7 @@ func TestTeamAccounts(t *testing.T) {
 		t.Errorf("ada's changes lack the token %s:\n%s", id, trail)
 	}
 
+	ada.log.provoke(refusalErrors(403, "/v1/(accounts|tokens)"))
 	ctl(1, "user", "update", "ada", "--role", "operator")
 	ada.do("reload", chromedp.Reload())
 	ada.see("Your role is operator. To manage accounts")
@@ -64,6 +65,7 @@ func TestTeamAccounts(t *testing.T) {
 	bob.picture("audit-values")
 
 	bob.open("Accounts")
+	ada.log.provoke(refusalErrors(401, "/v1/"))
 	bob.choose("ada", "Change")
 	bob.do("disable", click(`//dialog//input[@name="disabled"]`))
 	bob.saveAccount()

@@ -28,16 +28,17 @@ type browser struct {
 	t   *testing.T
 	ctx context.Context
 	dir string
+	log *errorLog
 }
 
-// newBrowser starts a browser. listen receives all events of the browser's tab.
-func newBrowser(t *testing.T, listen func(event any)) *browser {
+// newBrowser starts a browser. Each error in its log fails the test, unless the test has called log.provoke.
+func newBrowser(t *testing.T) *browser {
 	t.Helper()
-	b := &browser{t: t, dir: filepath.Join("..", "..", "build", "console")}
+	b := &browser{t: t, dir: filepath.Join("..", "..", "build", "console"), log: newErrorLog(t)}
 	if err := os.MkdirAll(b.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithListener(listen),
+	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithListener(b.log.record),
 		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.IgnoreCertErrors,
 			// Chromium leaves files behind when it is killed.
 			chromedp.Env("TMPDIR="+os.Getenv(programsVariable))))
@@ -272,7 +273,7 @@ func forward(t *testing.T, n *Node, to string) string {
 //lab:quick
 func TestConsole(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
-	defer l.Close()
+	t.Cleanup(func() { closeLab(t, l) })
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -294,7 +295,7 @@ func TestConsole(t *testing.T) {
 	if victim == asked {
 		asked = 2
 	}
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
 	b.logIn(l.Node(asked), "ada", "correct horse")
 	b.see("can lose 1 more node")
 	b.see("Leases per second")
@@ -312,6 +313,7 @@ func TestConsole(t *testing.T) {
 	b.do("its pool", click(`//dd/a[text()="10.67.1.0-10.67.255.250"]`), chromedp.WaitVisible("td > [aria-current]"))
 	b.open("Leases")
 	b.choose(bound.Address, "Reserve")
+	b.log.provoke(refusalErrors(400, "/v1/reservations"))
 	b.do("an address elsewhere", chromedp.SetValue("dialog [name=address]", "192.0.2.1"))
 	b.press("Reserve")
 	b.do("see why not", chromedp.WaitVisible(`//dialog//*[contains(text(), "192.0.2.1 is in no")]`))
@@ -336,6 +338,7 @@ func TestConsole(t *testing.T) {
 	b.see("All pools")
 	b.picture("subnet")
 	b.press("New pool…")
+	b.log.provoke(refusalErrors(400, "/v1/subnets:draftPool"))
 	b.do("a pool elsewhere", chromedp.SendKeys("dialog [name=range]", "192.0.2.1"))
 	b.press("Preview")
 	b.do("see why not", chromedp.WaitVisible(`//dialog//span[contains(text(), "192.0.2.1 lies outside")]`))
@@ -379,6 +382,7 @@ func TestConsole(t *testing.T) {
 	b.see(": hostname plotter instead of")
 	source, err := chromedp.Run(b.ctx, chromedp.Value(text))
 	must(err)
+	b.log.provoke(refusalErrors(400, "/v1/config:diff"))
 	b.do("a mistake", chromedp.SetValue(text, "leese: {}\n"+source))
 	b.press("Preview")
 	b.see("Line 1, column 1")
@@ -438,6 +442,7 @@ func TestConsole(t *testing.T) {
 	b.picture("events")
 	must(l.Node(victim).Start())
 	b.see("over: node")
+	b.log.provoke(outageErrors)
 	must(l.Node(asked).Kill())
 	b.see(l.Node(asked).Name + " is not responding.")
 	_, err = l.Leader(t.Context()) // The killed node may have been the leader.

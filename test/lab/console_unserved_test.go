@@ -60,7 +60,7 @@ func TestUnserved_FourDevices(t *testing.T) {
 		relay(0x40+i, "10.72.0.1", request, "\x32\xc0\xa8\x01\x64", "\x36\xc0\xa8\x01\x01")
 	}
 
-	b := newBrowser(t, func(any) {})
+	b := newBrowser(t)
 	b.openLink(n1.node, n1.sees("dhcpctl console", `(https://\S+)`))
 	for _, d := range []struct{ hardware, through, reason, finding string }{
 		{"02:67:00:00:00:10", "10.70.0.1 (cameras)", "no free address", "no free address"},
