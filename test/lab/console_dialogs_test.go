@@ -101,22 +101,14 @@ func TestConsole_TopBar(t *testing.T) {
 	b.reads("#results", "Your rights have changed. You now have the role viewer.")
 	b.ctl("user", "update", "ada", "--role", "editor")
 	b.reads("#results", "You now have the role editor.")
-	b.shows(texts("#notice p:not(:empty)"), "")
 
-	const kept = "this login keeps the role editor"
 	b.ctl("user", "update", "ada", "--role", "administrator")
-	b.reads("#notice", kept)
-	b.do("reload", chromedp.Reload())
-	b.reads("#notice", kept)
-	b.see("Leases per second")
-	b.picture("raised-role")
 	b.do("open the account's menu", click(`//*[@id="who"]//button`))
 	b.press("Log out")
 	b.see("You are logged out.")
 	b.logIn(r.Node(1), "ada", colleaguePassword)
 	b.see("Leases per second")
 	b.visit("accounts", "New account…")
-	b.shows(texts("#notice p:not(:empty)"), "")
 }
 
 // TestConsole_Absent opens the pages of things that do not exist, which must cause no error in the browser's

@@ -5,6 +5,7 @@ import { freeButton } from "./blocked.js";
 import { blockButton, blockNotice } from "./deviceblock.js";
 import { capitalised, concerning } from "./doctor.js";
 import { ago, el, facts, field, fill, many, problem, span, word } from "./dom.js";
+import { replyOf } from "./explain.js";
 import { pageNamed } from "./find.js";
 import { keepHistory, rowMenu, statusOf } from "./leases.js";
 import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
@@ -521,7 +522,7 @@ function forecast(d, first, left) {
  */
 const summary = (r, hardware, link, advised, needed) => [
   facts([
-    ["Reply", r.reply ? `${r.reply} ${r.address}` : el(needed ? "span.bad" : "span.faint", {}, "none")],
+    ["Reply", r.reply ? replyOf(r) : el(needed ? "span.bad" : "span.faint", {}, "none")],
     ["Outcome", r.outcome_meaning],
     ["Remedy", !advised && r.outcome_advice && r.outcome_remedy],
     ["Lease time", r.lease_time && span(r.lease_time)],

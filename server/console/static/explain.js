@@ -51,12 +51,18 @@ export function explain(place, _, parameters, left) {
   if (parameters.get("hardware")) submit();
 }
 
+/**
+ * replyOf returns the type of an explained reply, with the address and the prefix that the reply assigns.
+ * @param {Message} r
+ */
+export const replyOf = (r) => `${r.reply} ${r.address}` + (r.prefix ? ` and ${r.prefix}` : "");
+
 /** @param {Message & Record<"steps" | "candidates" | "classes" | "options", Message[]>} r */
 function resultOf(r) {
   /** @type {Record<string, string>} */
   const verdict = { true: "good", error: "bad" };
   return [
-    el("h2", { "aria-live": "polite" }, r.reply ? `${r.reply} ${r.address}` : "No reply"),
+    el("h2", { "aria-live": "polite" }, r.reply ? replyOf(r) : "No reply"),
     facts([
       ["Last message", r.last_message?.summary],
       ["Outcome", [manual("outcomes.md#" + r.outcome, r.outcome), " ", r.outcome_meaning]],

@@ -1,7 +1,6 @@
 // The login page, and the ways in and out of a login.
 import { consult, get, read, Refused } from "./api.js";
 import { el, field, fill, problem } from "./dom.js";
-import { forgetAccount } from "./ownaccount.js";
 import { view } from "./view.js";
 
 /**
@@ -51,7 +50,6 @@ export async function followLink() {
   const link = location.hash.match(/^#\/link\/(.+)/)?.[1];
   if (!link) return;
   history.replaceState(null, "", "#/");
-  forgetAccount();
   await consult("/session", { link });
 }
 

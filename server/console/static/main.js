@@ -8,7 +8,7 @@ import { blockedDevices } from "./deviceblock.js";
 import { devices } from "./devices.js";
 import { ask, cancelDialog, hasInput, resumeDialogs, suspendDialogs } from "./dialog.js";
 import { doctor } from "./doctor.js";
-import { el, fill, person, renewTimes } from "./dom.js";
+import { el, fill, person, renewTimes, word } from "./dom.js";
 import { events } from "./events.js";
 import { explain } from "./explain.js";
 import { findField } from "./find.js";
@@ -23,7 +23,6 @@ import { names } from "./names.js";
 import { nodes } from "./nodes.js";
 import { showDoubts, showNotice } from "./notice.js";
 import { overview } from "./overview.js";
-import { describeRights, forgetAccount } from "./ownaccount.js";
 import { keep, renewAll } from "./refresh.js";
 import { reservations } from "./reservations.js";
 import { clearResults, clearSecrets, perform, report, reportError } from "./results.js";
@@ -127,7 +126,6 @@ function showLogin() {
   session.abort();
   suspendDialogs();
   clearSecrets();
-  forgetAccount();
   header.hidden = true;
   showNotice();
   document.title = "Log in · Port67";
@@ -153,7 +151,7 @@ function identify(cookieDeleted = false) {
 function enter(user) {
   const sameUser = user.name === me.name;
   if (!sameUser) forget();
-  Object.assign(me, { expire_time: null, account_change_time: null }, user);
+  Object.assign(me, { expire_time: null }, user);
   fill(
     part("header nav"),
     tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
@@ -176,7 +174,8 @@ function enter(user) {
 
 function rightsChanged() {
   show();
-  report(describeRights(me));
+  const scope = me.subnets.length ? `, restricted to ${me.subnets.join(", ")}` : "";
+  report(`Your rights have changed. You now have the role ${word(me.role, "ROLE_")}${scope}.`);
 }
 
 /** @returns {Promise<import("./results.js").Result>} */

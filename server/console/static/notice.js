@@ -1,7 +1,7 @@
 // The notice above every page while the node has no quorum, or the login is a read-only view, and the
 // notice about data that cannot be renewed.
 import { cluster, me, Refused } from "./api.js";
-import { el, fill, span, word, write } from "./dom.js";
+import { el, fill, span, write } from "./dom.js";
 import { doubts } from "./refresh.js";
 import { when } from "./times.js";
 
@@ -35,9 +35,6 @@ export function noticeOf(status) {
     status.failure_tolerance < 0 && `${self} has no quorum. ${data}`,
     loss && `First loss of an address: ${time ? `from about ${when(time)}; ` : ""}${loss}.`,
     me.auth_method === "view" && `This view is read-only, and expires at ${when(me.expire_time)}.${ending}`,
-    me.account_change_time &&
-      `Your account was changed at ${when(me.account_change_time)}, but this login keeps the role ` +
-        `${word(me.role, "ROLE_")}. If you were given a higher role, log out and log in again to use it.`,
   ];
 }
 

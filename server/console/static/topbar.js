@@ -5,7 +5,6 @@ import { cluster, get, hasStatus, me, Refused, Unanswered } from "./api.js";
 import { followMembers } from "./blocked.js";
 import { el, fill, many, quorumClass, write } from "./dom.js";
 import { noticeOf, showNotice } from "./notice.js";
-import { rightsOf, watchUser } from "./ownaccount.js";
 import { doubtAll, keep, renewAll } from "./refresh.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -74,18 +73,18 @@ export function keepTopBar(left, { expired, rightsChanged }) {
   const pace = { every: 1000, patience: 3000, limit: 2000, failed };
   keep(margin, left, (signal) => get("/v1/cluster", {}, signal), show, pace);
 
+  const rights = () => JSON.stringify([me.role, me.subnets]);
   const load = (/** @type {AbortSignal} */ signal) =>
-    Promise.all([get("/v1/alarms", {}, signal), watchUser(me, signal)]);
+    Promise.all([get("/v1/alarms", {}, signal), get("/v1/whoami", {}, signal)]);
   const critical = part("#critical");
   const grey = () => critical.classList.toggle("old", true); // The margin gives the reason.
   keep(critical, left, load,
     ([{ alarms }, user]) => {
-      const before = rightsOf(me);
+      const before = rights();
       critical.classList.remove("old");
       showCritical(alarms);
       Object.assign(me, user);
-      if (cluster.status && condition !== "silent") showNotice(...noticeOf(cluster.status));
-      if (rightsOf(me) !== before) rightsChanged();
+      if (rights() !== before) rightsChanged();
     },
     { failed: grey });
 }

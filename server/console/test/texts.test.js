@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { env } from "node:process";
 import { test } from "node:test";
 import { get } from "../static/api.js";
+import { replyOf } from "../static/explain.js";
 import { labeled, labelsOf } from "../static/labels.js";
 import { routeOf } from "../static/links.js";
 import { merge } from "../static/merge.js";
@@ -63,4 +64,10 @@ test("the key of a switch port is shown as text if it is readable", () => {
   ]) {
     assert.equal(readableKey(key), want);
   }
+});
+
+test("an explained reply names the delegated prefix next to the address", () => {
+  const reply = { reply: "ADVERTISE", address: "2001:db8::5" };
+  assert.equal(replyOf(reply), "ADVERTISE 2001:db8::5");
+  assert.equal(replyOf({ ...reply, prefix: "2001:db8:1::/56" }), "ADVERTISE 2001:db8::5 and 2001:db8:1::/56");
 });
