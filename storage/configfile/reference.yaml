@@ -241,11 +241,12 @@ max-reply-size: 1500
 #
 # value: The value of the option. Either this key or `template` is required.
 # template: A value with placeholders in its texts, including the texts of sub-options. `{{node}}` is the address of
-#   the node that answers. After `http://`, it also includes the port for boot files. From feature level 6,
-#   `{{node}}` can also stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`. `{{address}}`
-#   and `{{hardware}}` are the client's addresses. `{{address}}` has no value while the client's address differs
-#   from its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's
-#   reservation, and are percent-encoded if `://` comes before them in the same word. `{{{{` stands for two braces.
+#   the node that answers. In `http://{{node}}`, it is that address with the port for boot files. From feature level
+#   6, `{{node}}` can also stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`.
+#   `{{address}}` and `{{hardware}}` are the client's addresses. `{{address}}` has no value while the client's
+#   address differs from its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the
+#   client's reservation, and are percent-encoded if `://` comes before them in the same word. `{{{{` stands for two
+#   braces.
 #   If a placeholder has no value, or if its value contains a control character, the next entry of the list applies.
 #   After the last entry, the value of the outer level applies. A template without `classes` can therefore be
 #   followed by other entries.
