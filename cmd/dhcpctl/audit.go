@@ -208,8 +208,9 @@ of the file are not detected, so check the record numbers in the output.
 With --offline, no node is contacted. A file that was completely rewritten is then
 detected only if you compare its last hashes with those that you have stored elsewhere.
 
-After a restore, the file may have records that the backup lacked. These records are
-accepted if the file also contains the last record of the backup.`,
+If the cluster was restored from a backup, the file may have records that the backup
+lacked. These records are accepted if the file also contains the last record of the
+backup.`,
 		Example: "  dhcpctl audit verify audit.json", Args: cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			exported, err := readRecords(args[0])

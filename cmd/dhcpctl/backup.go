@@ -88,9 +88,10 @@ restore applies all of them. If there is no backup yet, a full backup is created
 instead. If the node does not know where the newest backup ends, the command fails until
 that backup is an hour old, and then creates a full backup.
 
-Store the identity or the passphrase separately from the backups. You need this secret
-to restore, and anybody who has both the secret and a backup can control the cluster.
-age-keygen creates an identity and shows its recipient, which is the public key.`
+Store the identity (the private age key) or the passphrase separately from the backups.
+You need this secret to restore, and anybody who has both the secret and a backup can
+control the cluster. age-keygen creates an identity and shows its recipient, which is the
+public key.`
 
 // backupCreate returns the command that downloads a backup.
 func backupCreate(inv *invocation.Invocation) *cobra.Command {
@@ -323,9 +324,9 @@ func clusterRecoveryEnd(inv *invocation.Invocation) *cobra.Command {
 		Use:   "end",
 		Short: "Let new clients get addresses during a recovery",
 		Long: `End the recovery after a restore or a take-over, so that new clients get addresses at
-once. Without this command, each pool opens when any leases unknown to the cluster must
-have expired; dhcpctl cluster status shows the time. In either case, clients keep the
-leases that the cluster knows.
+once. Without this command, each pool opens when all leases that the cluster may have
+lost have certainly expired; dhcpctl cluster status shows the time. In either case,
+clients keep the leases that the cluster knows.
 
 Ending the recovery is safe if this cluster knows every address that is in use, for
 example because all devices were off or all have renewed since the recovery began.

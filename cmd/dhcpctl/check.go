@@ -150,8 +150,8 @@ func checkPools(inv *invocation.Invocation) *cobra.Command {
 		Short: "Check how full the pools are",
 		Long: `Check how full the IPv4, IPv6 and prefix pools are. The result names the fullest pools.
 An address counts as used if no other client can get it now. A pool counts as 100% full
-if its new clients get no address for any reason other than a recovery after a restore.
-The state is at least as severe as the alarms about pools. A full pool whose alarm is
+if its new clients get no address, unless the cause is a recovery after a restore. The
+check's state is at least as severe as the alarms about pools. A full pool whose alarm is
 muted does not count. A pool of one address counts only while a device waits for that
 address, or the address is in quarantine.
 

@@ -208,14 +208,14 @@ func configApply(inv *invocation.Invocation) *cobra.Command {
 config diff. dhcpctl asks for confirmation if a client may lose its address, or if the
 file would undo changes that others have made since it was written. In a script, add
 --yes to confirm. Without --yes, a script fails if the file would undo a change that
-another account has made since you last applied a file. Other changes that the preview
-lists are undone with a warning. If you add --protect or the file names its revision,
-these changes also make the script fail.
+another account has made since you last applied a file. If the file would undo other
+changes, such as your own, the script continues with a warning. It fails in this case too
+if you add --protect, or if the file's first line names a revision.
 
 --dry-run asks for no confirmation, so it can exit with 0 even if the real run would need
 --yes. To test whether clients would notice the file, use dhcpctl config diff --exit-code.
 Without a terminal, the exit code is 2 if the file needs confirmation. It is 1 if the
-file is refused, or if it would undo protected changes by others.
+file is refused, or if it would undo a change that makes a script fail (see above).
 
 To find changes by others, dhcpctl compares the file with the revision that config show
 has named in the file's first line. Without that line, dhcpctl uses the revision given

@@ -16,8 +16,9 @@ func clusterRecoveryConfirm(inv *invocation.Invocation) *cobra.Command {
 	c := inv.Asks(&cobra.Command{
 		Use:   "confirm",
 		Short: "Release the credentials or labels that a restore has withheld",
-		Long: `Release the credentials or labels that a restore has withheld in case they were withdrawn
-after the backup. With --dry-run, the command only lists them.
+		Long: `Release the credentials or reservation labels that a restore has withheld. They are
+withheld because they may have been withdrawn after the backup. With --dry-run, the
+command only lists them.
 
 With --credentials, the passwords and tokens of the restored administrators work again,
 and so does single sign-on to their accounts. First disable the accounts and revoke the

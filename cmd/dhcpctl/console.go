@@ -26,8 +26,9 @@ The link and its login are valid only as long as your own account is, and never 
 rights than your account has. These limits do not apply to a link that you create over the
 local socket.
 
-Without a quorum, nobody can log in to an account. Run the command as root on a node,
-without ACCOUNT: the link then opens a read-only view of that node for four hours.`,
+Without a quorum, nobody can log in to an account. In that case, run the command as root
+on a node, without ACCOUNT: the link then opens a read-only view of that node for four
+hours.`,
 		Example: `  dhcpctl console
   dhcpctl console ada`,
 		Args: cli.Between(0, "ACCOUNT"),

@@ -25,8 +25,8 @@ dhcpctl uses the context given with --context, otherwise the one in PORT67_CONTE
 otherwise the one chosen with dhcpctl context use. Connection flags such as --server or
 --cert override individual values. If DHCPCTL_SERVER or DHCPCTL_SOCKET is set, a context
 is used only if you give --context. The context named local is the node on this machine.
-dhcpctl fails if one of the three variables is set but empty, and nothing else names a
-cluster.
+dhcpctl fails if one of these three environment variables is set but empty, and no other
+setting selects a cluster.
 
 Contexts are stored in $XDG_CONFIG_HOME/port67/contexts.yaml. XDG_CONFIG_HOME defaults
 to ~/.config, and on Windows to %AppData%.`,

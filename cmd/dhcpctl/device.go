@@ -27,17 +27,17 @@ func deviceCommand(inv *invocation.Invocation) *cobra.Command {
 		Use:   "device NAME",
 		Short: "List devices, or show whether a device has an address, and why not",
 		Long: `Show whether a device has an address, and why not. The first line describes the last
-message that any node has received from the device, and its outcome. Then come the
-boot files that it has requested, its leases and reservations, what it would get now,
+message that any node has received from the device, and its outcome. Then come the boot
+files that the device has requested, its leases and reservations, what it would get now,
 the problems that affect it, and its last events. If another machine uses the same
 address, the output begins with both machines and the remedy.
 
-NAME is a host name, the name as the device has sent it, an address, a hardware address
-in any notation, a client identifier, a DUID, a circuit ID or a remote ID, or a part of
-any of these. If several devices match, they are listed. Among exact matches, a device is
-shown directly if it is the only one that has an address, waits for an address, or has a
-reservation. If NAME is also the name of a subcommand, put -- before it.
-The command needs no quorum. It fails if no device matches.`,
+NAME is all or part of one of these: a host name, the name as the device has sent it, an
+address, a hardware address in any notation, a client identifier, a DUID, a circuit ID or
+a remote ID. If several devices match, they are listed. But if only one of the exact
+matches has an address, waits for one or has a reservation, that device is shown instead
+of the list. If NAME is also the name of a subcommand, put -- before it. The command
+needs no quorum. It fails if no device matches.`,
 		Example: "  dhcpctl device printer\n  dhcpctl device 02:67:00:00:00:09\n  dhcpctl device 10.67.1.5 -o json",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -298,8 +298,8 @@ If --limit cuts the table short, and some devices are inactive, the default orde
 by state. In JSON and YAML, the default order is always by name.
 
 A device has one name: the name of its reservation, or else its reserved host name, or
-else the name that it has sent. While the node that answered the device is stopped, a name
-that the device has sent is shown in its DNS form.`,
+else the name that it has sent. While the node that answered the device is stopped, a
+name that the device has sent is shown as it was converted for the DNS.`,
 		Example: "  dhcpctl device list --state without-address\n" +
 			"  dhcpctl device list --subnet 10.67.0.0/16 --sort last-time --reverse",
 		Args: cli.Exactly(),

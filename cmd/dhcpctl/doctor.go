@@ -21,8 +21,8 @@ func doctorCommand(inv *invocation.Invocation) *cobra.Command {
 		Short: "Show all problems with their remedies, and examine the machines",
 		Long: `Show all problems of dhcpctl status with their details and remedies, and examine the
 machines of the nodes: their clocks, the speed of their disks, and whether they have the same
-boot files. Through the local socket, the command examines only the node on this machine,
-and the boot files of the others; use --server or --context to examine all nodes.
+boot files. Through the local socket, the command examines the node on this machine, but
+only the boot files of the other nodes; use --server or --context to examine all nodes.
 
 On a node's machine, the command also checks which program uses port 67, the firewall,
 and the routes to relay agents. These checks are complete only if you run the command as

@@ -39,8 +39,8 @@ from. If the client would get no answer, the reason is shown. Nothing is sent, c
 or reserved.
 
 The output shows what the queried node would do if the other nodes did not answer. A
-class is undecided if the node could not compile its test, and unused if nothing in the
-configuration depends on the class.
+class is shown as undecided if the node could not compile the class's test, and as unused
+if nothing in the configuration depends on the class.
 
 The output begins with the client's last real message, if a node remembers one. With
 only --hardware, --client-id or --duid, the client's location and options come from that
@@ -57,8 +57,8 @@ With --message request, give --ciaddr for a renewal, --requested-address for a c
 that has restarted (INIT-REBOOT), or both --requested-address and --server-id for a
 client that accepts an offer.
 
-For DHCPv4, a flag replaces only the option that it sets. For DHCPv6, any flag other than
---duid discards all options of the remembered message.`,
+For DHCPv4, a flag replaces only its own option in the client's remembered message. For
+DHCPv6, any flag other than --duid discards all options of the remembered message.`,
 		Example: `  dhcpctl explain --hardware 02:67:00:00:00:01
   dhcpctl explain --hardware 02:67:00:00:00:01 --link 10.67.0.0/16
   dhcpctl explain --hardware 02:67:00:00:00:01 --relay 10.68.0.1 --circuit-id text:ge-0/0/1 \

@@ -31,8 +31,8 @@ the address at that time, or which addresses the client had.
 If ADDRESS lies in a prefix that was delegated to a router, the history of that prefix
 is shown. CLIENT is a hardware address, a DUID as in duid:HEX, a client as shown by
 lease list -o wide, or any text for which dhcpctl device finds one device. If several
-devices have had a name, the name means the device that has it now. With an earlier --at
-or --since, the command lists all these devices instead.
+devices have had the same name, CLIENT means the device that has the name now. If --at or
+--since refers to an earlier time, the command lists all these devices instead.
 
 TIME is a time such as '2026-11-24 14:02' or 14:02, or a duration before now, such as
 90m or 2h. Times are in the local time zone unless they include a zone, as in

@@ -29,8 +29,9 @@ headings, such as /etc/ethers, must have a column of hardware addresses.
 
 Columns are recognized by their headings, in any order. A new reservation needs an
 address or a subnet, and an identifier such as the hardware address, the client
-identifier or the DUID. If several columns fit, the table is refused until --column names
-them. docs/operations/inventory.md lists the headings and the fields.
+identifier or the DUID. If several columns fit the same field, the table is refused until
+you choose one with --column. docs/operations/inventory.md lists the headings and the
+fields.
 
 To name a column without a unique heading, use its letter, as in
 --column 'address=column D'. With --column v6.address=HEADING, each row gives the same
@@ -50,8 +51,9 @@ If rows are refused, dhcpctl asks for confirmation before it imports the other r
 a script, add --yes to confirm, or --strict to fail.
 
 --old-device-gone covers only the rows that add a reservation, or change the address or
-device of a reservation. For other blocked rows, the output names the command that frees
-the address. Only the rows that the import adds or changes count for the exit code 5.
+device of a reservation. If the address of any other row is booked for another client,
+the output names the command that frees the address. Only the rows that the import adds
+or changes count for the exit code 5.
 
 With --source, the table is the complete list of that source's reservations, so
 reservations and fields that the table lacks are removed. A row with an address is then

@@ -49,9 +49,9 @@ REUSABLE is the time from which another client can get the address. For released
 declined addresses, a note below the list explains how to free them earlier.
 
 If a client renews within its booking, only the node that answers knows of the renewal.
-If that node is down or has forgotten the message, LEASE-ENDS can be too early. A lease
-never ends after BOOKED-UNTIL. A client that has moved without releasing its old address
-has two bound leases.
+If that node is down or has forgotten the renewal, LEASE-ENDS can be earlier than the
+real end. A lease never ends after BOOKED-UNTIL. A client that has moved without
+releasing its old address has two bound leases.
 
 --search finds text in the address, client, hardware address, host name, circuit ID,
 remote ID and vendor class. --status is offered, bound, released, expired or declined,
@@ -353,12 +353,12 @@ delete the lease even earlier, so that another client can get the address at onc
 --force only if the device is off. Otherwise two devices may use the same address.
 ADDRESS can also be a delegated prefix.
 
-Every node may answer within a booking, even without a quorum. So --force first releases
-the lease, and deletes it when every node has confirmed the release. The command is
-refused while a node is not responding, unless an administrator names that node with
---without-node. The device must then stay off until the time that the command prints,
-because the node may still give it the address. Subnets with without-quorum always need
-every node.`,
+While a booking lasts, every node may renew the lease, even without a quorum. So --force
+first releases the lease, and deletes it when every node has confirmed the release. The
+command is refused while a node is not responding, unless an administrator names that
+node with --without-node. The device must then stay off until the time that the command
+prints, because that node may still give the address to the device. In subnets with
+without-quorum, every node must always confirm.`,
 		Example: "  dhcpctl lease delete 10.67.1.5\n  dhcpctl lease delete 10.67.1.5 --force",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -445,9 +445,10 @@ If a probe has found the device's hardware address, dhcpctl lease list --status 
 shows it.
 
 An address that a client has declined is still booked for that client, usually for twice
-the lease time. Other clients get it only after that. --force ends these bookings too, like
-dhcpctl lease delete --force. Use it only if no device uses the addresses, including
-addresses that you have quarantined yourself. All nodes must be running.`,
+the lease time. Other clients get the address only after that booking has ended. --force
+ends these bookings too, like dhcpctl lease delete --force. Use it only if no device uses
+the addresses, including addresses that you have quarantined yourself. All nodes must be
+running.`,
 		Example: `  dhcpctl lease list --status declined
   dhcpctl lease clear-declined 10.67.1.5
   dhcpctl lease clear-declined --all --force`,

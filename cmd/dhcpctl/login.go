@@ -55,8 +55,9 @@ open in a browser on this machine. A login lasts twelve hours; to log in again, 
 ADDRESS. The context is named after the host, unless you give --context.
 
 If the node has a certificate for ADDRESS that this machine or --ca trusts, you need not
-confirm it. Otherwise dhcpctl shows the fingerprint of the cluster's authority at the
-first contact. Compare it with the output of this command on a node:
+confirm the certificate. Otherwise dhcpctl shows the fingerprint of the cluster's
+authority at the first contact. Compare the fingerprint with the output of this command
+on a node:
 
   ` + fingerprintCommand,
 		Example: "  dhcpctl login n1.example.org,n2.example.org --user ada\n" +

@@ -32,15 +32,15 @@ reserves stays booked for another client. The reservation is stored nevertheless
 // familiesHelp explains when an update applies to both IP versions of a device.
 const familiesHelp = `An --address in another subnet moves only this reservation there. A network card can
 have a reservation in each IP version. A new --hardware applies to both reservations if
-KEY is the name of both, or if you give --old-device-gone. If KEY is the card's hardware
-address, both also change, unless only one of them is in the configuration file. With
---subnet, only one reservation changes.
+they share the name given as KEY, or if you give --old-device-gone. It also applies to
+both if KEY is the card's hardware address, unless only one of the reservations is in the
+configuration file. With --subnet, only one reservation changes.
 
 With a new --hardware, --old-device-gone refers to the old card, and frees only that
-card's leases. If you change nothing else, the flag refers to the client that blocks the
-reserved address: give that address as KEY. If the same old card holds the address in the
-other IP version, that address is freed too. After a reinstallation with a new DUID, give
-the IPv6 address as KEY.`
+card's leases. If --old-device-gone is your only change, it refers to the client that
+blocks the reserved address: give that address as KEY. If the same old card holds the
+address in the other IP version, that address is freed too. After a reinstallation with a
+new DUID, give the IPv6 address as KEY.`
 
 // oldDevice holds the flags which state that the old device of a reserved address is gone.
 type oldDevice struct {

@@ -117,9 +117,9 @@ func receiverKeySet(inv *invocation.Invocation) *cobra.Command {
 	var secret, authorization, authority string
 	c := &cobra.Command{
 		Use: "set NAME", Short: "Create a new signing secret, or set a receiver's credentials",
-		Long: `Create a new secret for signing a receiver's webhooks, and show it once. Messages are
-also signed with the previous secret until you change the secret again, so you need not
-update the receiver at once.
+		Long: `Create a new secret for signing a receiver's webhooks, and show it once. Until you change
+the secret again, each webhook is signed with both the new and the previous secret, so
+you need not update the receiver at once.
 
 With --secret, --authorization or --authority, the values are read from the given files,
 and no new secret is created. Use - for standard input.`,

@@ -44,8 +44,8 @@ in the file's text. A new reservation is written to the file if you give
 --expect-revision, or if it needs a feature that only the file supports, such as a
 class, a prefix, RARP or the subnet global. The reservation is then marked keep: on, so
 config apply does not remove it either. Each edit of the file creates a new revision of
-the configuration. An addition with --comment also creates a revision, but a rollback does
-not remove a reservation that is outside the file.`,
+the configuration. Adding a reservation with --comment creates a revision even if the
+reservation is stored outside the file, but a rollback does not remove that reservation.`,
 		reservationList(inv), reservationAdd(inv), reservationUpdate(inv), reservationDelete(inv))
 }
 
@@ -262,9 +262,9 @@ func reservationAdd(inv *invocation.Invocation) *cobra.Command {
 If another client currently has the address, the reservation usually takes effect only
 when that client's booking ends. Without --address, the cluster chooses an unused address
 from the pools of --subnet, and the output shows the address. If you give --hostname,
---option or --comment, the cluster chooses an address only with --address next. The
-cluster does not choose addresses for reservations that are written to the configuration
-file.`,
+--option or --comment, you must add --address next to let the cluster choose an address.
+The cluster does not choose addresses for reservations that are written to the
+configuration file.`,
 		Example: "  dhcpctl reservation add --subnet 10.67.0.0/16 --hardware 02:67:00:00:00:01 --name Printer\n" +
 			"  dhcpctl reservation add --address 10.67.0.100 --hardware 02:67:00:00:00:01\n" +
 			"  dhcpctl reservation add --address 10.67.0.105 --circuit-id 0004000a --remote-id text:switch-7\n" +

@@ -40,8 +40,9 @@ The client keeps the lease and is not affected.
 By default, a client with an Ethernet address is identified by that address, so that the
 machine gets the reserved address with every operating system, and during network boot.
 Use --by client-id if the hardware address may change, as with phones, or if several
-hosts share one hardware address. Use --by both to accept either. --place reserves the
-address for any device at the same switch port, as reported by the relay agent.
+hosts share one hardware address. Use --by both to accept either identifier. --place
+reserves the address for any device at the same switch port, as reported by the relay
+agent.
 
 The reservation is stored in the same way as with dhcpctl reservation add.`,
 		Example: "  dhcpctl lease reserve 10.67.1.5 --dry-run\n" +

@@ -26,15 +26,15 @@ func sourceNoun(inv *invocation.Invocation) *cobra.Command {
 
 If a row equals a manual reservation, the source adopts that reservation. A row that
 collides with any other reservation is refused. If a refused row has neither a valid
-address nor a valid identifier, nothing is removed. The exit code is 1 if changes wait for
-a person to accept them, or if the source still has a problem, for example because all or
-many rows are refused.`,
+address nor a valid identifier, no reservation of the source is removed. The exit code is
+1 if changes wait for a person to accept them, or if the source still has a problem, for
+example because all or many rows are refused.`,
 			Example: "  dhcpctl source sync netbox --dry-run", Args: cli.Exactly("NAME"),
 		})),
 		ofSource(inv, sourceSync(inv, &cobra.Command{
 			Use: "accept NAME DIGEST", Short: "Apply a table that exceeds max-removals",
 			Long: `Read the URL of a source, and apply the table if its removals and moves are exactly those
-that were shown together with DIGEST.`,
+that you were shown together with the checksum DIGEST.`,
 			Example: "  dhcpctl source accept netbox 5f0c2a9d41be", Args: cli.Exactly("NAME", "DIGEST"),
 		})),
 		ofSource(inv, sourcePause(inv, false, &cobra.Command{
@@ -46,8 +46,8 @@ that were shown together with DIGEST.`,
 		ofSource(inv, sourcePause(inv, true, &cobra.Command{
 			Use: "resume NAME", Short: "Follow a paused source again",
 			Long: `End the pause of a source. The next table replaces the manual changes of its reservations.
-If a node has left a table unfinished, this command also lets the nodes read the source
-again.`,
+If a node stopped while it was applying a table, this command also lets the nodes read
+the source again.`,
 			Example: "  dhcpctl source resume netbox",
 		})),
 		cli.Noun("key", "Set and delete the credentials for a source",

@@ -25,14 +25,15 @@ func statusCommand(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show whether anything is wrong, and what to do first",
-		Long: `Show the verdict of the nodes, the failures that the cluster survives, the number of
-devices with and without an address, and the problems with the most urgent first. The
-command works on any node. It also works without a quorum, and then shows when the first
-client can lose its address.
+		Long: `Show the nodes' verdict on the cluster's health, the failures that the cluster survives,
+the number of devices with and without an address, and the problems with the most urgent
+first. The command works on any node. It also works without a quorum, and then shows when
+the first client can lose its address.
 
 A problem that follows from another problem is indented below it. -o wide shows all
-problems, each with its details and its remedy. It also shows what clients would notice
-after each failure and, if the verdict is OK, when a new client last got an address.
+problems, each with its details and its remedy. That flag also shows what clients would
+notice after each possible failure. If the verdict is OK, it adds when a new client last
+got an address.
 
 The exit code is 0 whatever the verdict is; monitoring systems use dhcpctl check cluster.`,
 		Example: "  dhcpctl status\n  dhcpctl status -o json | jq -r .problems.severity", Args: cli.Exactly(),

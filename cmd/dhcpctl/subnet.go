@@ -404,7 +404,8 @@ func subnetAdd(inv *invocation.Invocation) *cobra.Command {
 		Use:   "add NETWORK",
 		Short: "Add a subnet",
 		Long: `Add a subnet to the configuration, and show the same preview as dhcpctl config apply.
-The rest of the text stays as it is. Without --pool, only reserved devices get an address.`,
+The rest of the configuration's text is unchanged. Without --pool, only reserved devices
+get an address.`,
 		Example: "  dhcpctl subnet add 10.70.0.0/24 --name Annex --pool 10.70.0.100-10.70.0.199 --router 10.70.0.1",
 		Args:    cli.Exactly("NETWORK"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -446,8 +447,8 @@ func subnetDelete(inv *invocation.Invocation) *cobra.Command {
 SUBNET is a prefix or a name. Leases stay until their bookings end.
 
 After a confirmation, the subnet's reservations outside the configuration file are deleted
-too, except those of a source. config rollback does not restore them: to keep a copy, save
-dhcpctl reservation list --subnet SUBNET -o csv.`,
+too, except those that belong to a reservation source. config rollback does not restore
+them: to keep a copy, save dhcpctl reservation list --subnet SUBNET -o csv.`,
 		Example: "  dhcpctl subnet delete 10.68.0.0/24 --dry-run",
 		Args:    cli.Exactly("SUBNET"),
 		RunE:    func(c *cobra.Command, args []string) error { return deleteSubnet(inv, c, &e, args[0]) },

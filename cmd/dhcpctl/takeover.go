@@ -63,10 +63,11 @@ func clusterTakeOver(inv *invocation.Invocation) *cobra.Command {
 four. The absent nodes join again by themselves when they are back.
 
 If the survivors can prove that they have every lease, new clients are served at once.
-No proof is possible after a restart, or after a sign that the absent nodes have served
-clients on their own. A recovery then begins, as after a restore: leases and reservations
-are served at once, and each pool opens when its unknown leases have ended, or when the
-absent nodes are back with their data. The command prints the time.
+They cannot prove this if they have restarted, or if there is a sign that the absent
+nodes have served clients on their own. A recovery then begins, as after a restore:
+leases and reservations are served at once, and each pool opens to new clients when any
+lost leases have ended, or when the absent nodes are back with their data. The command
+prints when the pools open.
 
 A take-over does no harm if the absent nodes are cut off and have no quorum. But if they
 also serve on their own, the two sides can give one address to two clients, and all nodes
@@ -76,9 +77,8 @@ on their own before they failed, use --close-pools.
 
 Two nodes with an arbiter take over by themselves, and this command asks the arbiter too.
 If the arbiter has chosen the other node, a recovery begins, and that node must stay
-switched off. If the arbiter does not decide, a recovery also begins. The command then
-first waits for up to 75 seconds, until the other node can no longer take over
-automatically.`,
+switched off. If the arbiter does not decide, the command waits for up to 75 seconds,
+until the other node can no longer take over automatically. Then a recovery begins.`,
 		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -169,7 +169,7 @@ func clusterForgetOld(inv *invocation.Invocation) *cobra.Command {
 		Long: `Stop looking for old nodes. These are the nodes from before a restore, and nodes that were
 absent at a take-over and then removed. The cluster keeps trying to contact them, because
 they could start with their old data and give the same addresses to other clients. dhcpctl
-cluster status lists them. Run this command when their data folders are wiped or
+cluster status lists them. Run this command after their data folders have been wiped or
 destroyed.`,
 		Example: "  dhcpctl cluster forget-old --dry-run\n  dhcpctl cluster forget-old",
 		Args:    cli.Exactly(),

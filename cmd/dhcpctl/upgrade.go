@@ -61,12 +61,12 @@ func clusterUpgradeFinalize(inv *invocation.Invocation) *cobra.Command {
 		Short: "Enable the features of the new release permanently",
 		Long: `Raise the feature level of the cluster to the highest level that all nodes support. Run
 this command after you have upgraded all nodes and are satisfied with the new release.
-Until then, you can go back to the previous release. Afterwards, nodes that run the
-previous release stop.
+Until then, you can go back to the previous release. After this command, any node that
+runs the previous release stops.
 
-The command is refused if a node is not responding, if the nodes' states differ, or if the
-level cannot be raised. With --level, the command succeeds even if the cluster is
-already at that level, so scripts can repeat it.`,
+The command is refused if a node is not responding, if the nodes' replicated data differ,
+or if the level cannot be raised. With --level, the command succeeds even if the cluster
+is already at that level, so scripts can repeat it.`,
 		Example: "  dhcpctl cluster upgrade finalize --dry-run\n  dhcpctl cluster upgrade finalize --yes",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -144,14 +144,14 @@ func clusterUpgradeWait(inv *invocation.Invocation) *cobra.Command {
 		Use:   "wait",
 		Short: "Wait until the next node can be upgraded",
 		Long: `Wait until one more node can be stopped without affecting clients. Every node must be
-running, be a voter and have the same state. Every node except a witness must serve its
-share of the clients, but a node may be drained if two other nodes serve. The cluster must
-tolerate the loss of a node. No subnet may depend on one node, unless you add
---allow-subnet-outage. These conditions must hold under one leader for the duration given
-with --steady. In a rolling upgrade, run this command before you upgrade each node.
+running, be a voter and have the same replicated data. Every node except a witness must
+serve its share of the clients, but a node may be drained if two other nodes serve. The
+cluster must tolerate the loss of a node. No subnet may depend on one node, unless you
+add --allow-subnet-outage. These conditions must hold under one leader for the duration
+given with --steady. In a rolling upgrade, run this command before you upgrade each node.
 
 The command shows what it is waiting for. It fails after the duration given with
---within, or at once if the nodes' states differ.`,
+--within, or at once if the nodes' replicated data differ.`,
 		Example: "  dhcpctl cluster upgrade wait && ssh n2 'port67d check && systemctl restart port67'",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -366,10 +366,10 @@ To go back, install the older package, and run this command again. If a node run
 release before 1.1.0, the command restarts nothing, and prints the steps for that upgrade.
 
 Nothing is restarted unless all nodes were started by systemd and have the same release
-installed. That release must support the feature level and accept the node files. Before
-each restart, the command waits for the conditions of dhcpctl cluster upgrade wait, and
-for the leader's consent. Witnesses come first, and the leader last. The command stops at
-the first problem. Repeat it to continue.
+installed. That release must support the cluster's feature level and accept the node
+files. Before each restart, the command waits for the conditions of dhcpctl cluster
+upgrade wait, and for the leader's consent. Witnesses come first, and the leader last.
+The command stops at the first problem. Repeat it to continue.
 
 While a node restarts, one in several thousand new clients may be refused the address that
 it was offered. Such a client starts again with a DISCOVER.`,

@@ -149,8 +149,8 @@ give a flag are changed. --disabled takes effect at once: the account's logins, 
 certificates are refused.
 
 After you raise the role, the user must log in again, because a login keeps the role that
-it began with. An account that is restricted to a subnet keeps the same range of addresses
-even if the subnet gets another mask.`,
+it began with. If an account is restricted to a subnet and the subnet gets another mask,
+the account stays restricted to the old range of addresses.`,
 		Example: "  dhcpctl user update ada --role operator\n  dhcpctl user update ada --disabled",
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {

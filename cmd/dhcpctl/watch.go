@@ -148,8 +148,8 @@ the result for ADDRESS is unable.
 
 The messages go from port 67 to port 68 at the client's address, so firewalls must allow
 them. To turn forced renewals off, set never-send: [forcerenew-nonce-capable] in the
-configuration. While they are on, dhcpcd discards its lease when it shuts down, and
-normally gets the same address at its next start.`,
+configuration. While forced renewals are on, the client dhcpcd discards its lease when it
+shuts down, and normally gets the same address at its next start.`,
 		Example: "  dhcpctl lease renew 10.67.1.5\n  dhcpctl lease renew --subnet 10.67.0.0/16 --dry-run",
 		Args:    cli.Between(0, "ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -46,9 +46,9 @@ Start the node afterwards with port67d run.
 
 With --restore, the new cluster continues with the leases, configuration and accounts of
 a lost cluster. They are read from a backup, or from the data folder of a stopped node.
-Credentials and labels may have been withdrawn after the backup. Until you run dhcpctl
-cluster recovery confirm, the credentials of administrators therefore do not work, and
-boot scripts that read labels are withheld.`,
+The backup may contain credentials and reservation labels that were withdrawn later. So
+the credentials of administrators do not work, and boot scripts that read labels are not
+served, until you run dhcpctl cluster recovery confirm.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d init --restore port67.backup --identity backup.key`,
 		Args:    noArguments,
@@ -310,8 +310,8 @@ if there is a problem.
 As root, also test whether the ports are free, and whether the systemd service can use
 the arbiter and each path in the node file. An unusable node file, data folder or admin
 socket is an error. Any other unusable path gives a warning, because the node would still
-serve DHCP. If you have changed the unit's command, variables or mounts, every unusable
-path gives only a warning.
+serve DHCP. If you have changed the command, variables or mounts of the systemd unit,
+every unusable path gives only a warning.
 
 With --expect, also test that clients get what a file of expectations says, and show
 each difference as a diff. The exit code is 4 if the files are valid, but an expectation

@@ -494,7 +494,8 @@ func bootKeys(one func(func(*node.Settings, string) error) func(*node.Settings, 
 			"whose MTU is smaller than the node knows. Subtract 32 from the MTU, or 52 for IPv6", value: "octets, from 512 to 65464",
 			example: "1368", unset: "what fits into the MTU of the route, up to an MTU of 1500", take: one(takeBootBlockSize)},
 		{path: "boot.tftp-single-port", text: "whether TFTP uses only port 69, for firewalls and containers. " +
-			"Transfers are then slower, because they have no windows", value: switchValue, example: "on",
+			"Transfers are then slower, because every block needs an acknowledgement",
+			value: switchValue, example: "on",
 			preset: "off", take: onOff(func(s *node.Settings) *bool { return &s.BootOnePort })},
 	}
 }

@@ -14,8 +14,9 @@ import (
 
 var bootAllSubnetsKey = Entry[Config]{
 	Key: Key{Name: "boot-all-subnets", Default: "off", Since: feature.AllSubnets, Text: "Serve boot files and " +
-		"scripts to all subnets. Otherwise the nodes serve only subnets whose settings can send a client to a " +
-		"node. Use this key if clients learn the boot server in another way, such as from a proxy DHCP server."},
+		"scripts to all subnets. Otherwise the nodes serve these files only to subnets whose settings can " +
+		"name a node as the boot server. Use this key if clients learn the boot server in another way, " +
+		"such as from a proxy DHCP server."},
 	field: toggle(func(c *Config) *bool { return &c.BootAllSubnets }),
 }
 

@@ -35,14 +35,14 @@ var topKeys = slices.Concat(
 			field: grace(),
 		},
 		{
-			Key: Key{Name: "booking.pause", Default: "60s", Text: "How long a node may be paused without " +
-				"noticing it. This time is added to `booking.grace`."},
+			Key: Key{Name: "booking.pause", Default: "60s", Text: "The longest pause that a node might not " +
+				"notice, as when its virtual machine is suspended. This time is added to `booking.grace`."},
 			field: plain(pauses, func(c *Config) *lease.Seconds { return &c.Booking.Pause }),
 		},
 		{
 			Key: Key{Name: "renewals", Default: "local", Text: "With `local`, a node answers a renewal on " +
 				"its own if the booking still covers at least half of the lease time. If `booking.factor` " +
-				"is not set, a pool address needs more: its booking must cover the lease time minus one " +
+				"is not set, the booking of a pool address must also cover the lease time minus one " +
 				"minute. With `committed`, every renewal waits for the Raft log."},
 			field: plain(oneOf(RenewalsLocal, RenewalsCommitted), func(c *Config) *RenewalMode { return &c.Renewals }),
 		},
@@ -118,8 +118,8 @@ var topKeys = slices.Concat(
 			Key: Key{Name: "reservation-sources", Since: feature.Sources,
 				Text: "Inventories, such as NetBox, from whose tables the cluster takes reservations. Only " +
 					"the source can change these reservations. If you remove a source, its reservations " +
-					"stay as manual ones, and its key is deleted. Only administrators can change this " +
-					"list. See docs/operations/inventory.md."},
+					"stay as manual ones, and its credentials are deleted. Only administrators can change " +
+					"this list. See docs/operations/inventory.md."},
 			field: mappings(func(c *Config) *[]Source { return &c.Sources }),
 			parts: func(f *flattener, _ *item, c *Config) {
 				elements(f, nil, "reservation source", c.Sources, sourceKeys, func(s *Source) string { return s.Name })
@@ -196,8 +196,8 @@ var topKeys = slices.Concat(
 		{
 			Key: Key{Name: "nak-denied", Default: "off", Family: IPv4Only, Text: "Send a DHCPNAK, instead " +
 				"of no answer, to a rebooting or rebinding client whose class is listed in `deny` or has " +
-				"`ignore: on`. The client still gets no answer until its last address is free for other " +
-				"clients."},
+				"`ignore: on`. The DHCPNAK is sent only after the client's last address has become free " +
+				"for other clients."},
 			field: toggle(func(c *Config) *bool { return &c.NakDenied }),
 		},
 		{
@@ -219,12 +219,13 @@ var topKeys = slices.Concat(
 		{
 			Key: Key{Name: "reservation-identifiers", Default: identifierOrder, Text: "The identifiers by " +
 				"which reservations are matched, most important first. If two reservations match a client, " +
-				"the one with the earlier identifier applies. A reservation for a place (option 82) can " +
-				"have several identifiers, and ranks by the earliest. At equal rank, the place with more " +
-				"identifiers takes precedence. Identifiers that are not listed are ignored, and no " +
-				"reservation in the file may use them. Reservations outside the file can still use an " +
-				"unlisted identifier, but they have the lowest precedence. If an address or a device is " +
-				"reserved both in and outside the file, the file takes precedence."},
+				"the one with the earlier identifier applies. A reservation for a switch port or other " +
+				"place (option 82) can have several identifiers, and ranks by the one that is listed " +
+				"first. At equal rank, the reservation with more identifiers takes precedence. Identifiers " +
+				"that are not listed are ignored, and no reservation in the file may use them. " +
+				"Reservations outside the file can still use an unlisted identifier, but they have the " +
+				"lowest precedence. If an address or a device is reserved both in and outside the file, " +
+				"the file takes precedence."},
 			field: list(oneOf(Identifiers()...), func(c *Config) *[]Identifier { return &c.ReservationIdentifiers }),
 		},
 	},
@@ -246,12 +247,11 @@ var groupKeys = []Key{
 	{
 		Name: "lease", Source: "RFC 2131 §4.3.1",
 		Text: "The lease time that clients get (option 51). A single time, as in `lease: 1h`, sets `default` " +
-			"and `max`, and lowers a longer `min`. An inner level can still set a longer time. This form " +
-			"needs feature level 8.\n" +
-			"A client that requests a lease time gets that " +
+			"and `max`, and lowers a longer `min`. An inner level can still set a longer time. The form " +
+			"with a single time needs feature level 8.\nA client that requests a lease time gets that " +
 			"time, limited by `min` and `max`. `min` <= `default` <= `max` must hold at every level. If a " +
-			"level neither sets nor inherits `default` or `min`, the missing key adapts to the keys that " +
-			"are set: with `{max: 30m}`, `default` is 30m, too.",
+			"level neither sets nor inherits `default` or `min`, the default of the missing key is " +
+			"adjusted to fit this rule: with `{max: 30m}`, `default` is 30m, too.",
 	},
 	{
 		Name: "probe", Source: "RFC 2131 §2.2, §3.1",

@@ -179,7 +179,7 @@ var limitKeys = []Entry[Limits]{
 		Key: Key{Name: "limits.strangers", Default: "100/s burst 1000", Text: "The maximum rate, per relay " +
 			"agent or interface, of messages that come from unknown clients and need an entry in the Raft " +
 			"log. These include REQUESTs for an address that was not offered to the client and that the " +
-			"client does not hold, and BOOTP requests for a pool address. DISCOVERs need an entry only " +
+			"client does not hold, and BOOTP requests for a pool address. DISCOVERs need a log entry only " +
 			"with rapid commit, or after this node has used up its share of the free addresses."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.Strangers }),
 	},
@@ -193,8 +193,8 @@ var limitKeys = []Entry[Limits]{
 				"client. " +
 				"After you set the limit, counting the existing leases takes a few seconds per " +
 				"100,000 leases. If you replace a pool, the bookings in the old pool can still " +
-				"count, so raise the limit until they have ended. If several relay agents on a " +
-				"link use the same circuit-ids, configure the agents to send a remote-id."},
+				"count, so use a higher limit until those bookings have ended. If several relay agents on " +
+				"a link use the same circuit-ids, configure the agents to send a remote-id."},
 		field: plain(quotas, func(l *Limits) *uint32 { return &l.BindingsPerCircuit }),
 	},
 	{

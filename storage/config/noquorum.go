@@ -46,8 +46,8 @@ var withoutQuorumKeys = []Entry[Subnet]{
 			Since: feature.WithoutQuorum,
 			Text: "Let a node without a quorum give reserved devices their addresses, even after a restart. The " +
 				"price: if you change or remove such a reservation, another device has to wait for the " +
-				"address. The wait lasts until every node has applied the change or has been removed, and " +
-				"`without-quorum.lease` and the grace period have passed."},
+				"address. First, every node must have applied the change or have been removed. Then " +
+				"`without-quorum.lease` and the grace period must pass."},
 		field: toggle(func(s *Subnet) *bool { return &s.WithoutQuorum.Reservations }),
 	},
 	{

@@ -422,8 +422,8 @@ func guardedKeys[G any](classes func(*G) *[]string) []Entry[G] {
 				"come only from the client's reservation, and are percent-encoded if `://` comes before " +
 				"them in the same word. `{{{{` stands for two braces.\n" +
 				"If a placeholder has no value, or if its value contains a control character, the next entry of the " +
-				"list applies. After the last entry, the value of the outer level applies. A template " +
-				"without `classes` can therefore be followed by other entries."},
+				"list applies. After the last entry, the value of the outer level applies. So even a " +
+				"template without `classes` need not be the last entry."},
 			field: field[G]{Kind: "value of the option", Said: func(*G) bool { return true }},
 		},
 		{

@@ -217,7 +217,7 @@ func (v *validator) period(path string, p Period) {
 var periodKeys = []Entry[Period]{
 	{
 		Key: Key{Name: "from", Text: "The date and time, including a time zone, from which clients can get " +
-			"addresses here. The answering node checks it against its own system clock."},
+			"addresses here. The answering node compares this time with its own system clock."},
 		field: plain(moments, func(p *Period) *Moment { return &p.From }),
 	},
 	{

@@ -37,8 +37,8 @@ var poolKeys = slices.Concat(
 		{
 			Key: Key{Name: "length", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: feature.IPv6,
 				Text: "Delegate prefixes of this length to routers. The range must be one prefix outside " +
-					"all subnets; if subnets lie inside it, list them in `exclude`. Without this key, the " +
-					"pool assigns addresses, and its range must lie within one /64."},
+					"all subnets; if that prefix does contain subnets, list them in `exclude`. Without " +
+					"this key, the pool assigns addresses, and its range must lie within one /64."},
 			field: plain(lengths, func(p *Pool) *uint8 { return &p.Length }),
 		},
 		{

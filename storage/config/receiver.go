@@ -235,7 +235,7 @@ var receiverKeys = []Entry[Receiver]{
 		Key: Key{Name: "format", Default: "standard", Since: feature.Chats,
 			Text: "The body of the webhooks. Use `text` for " +
 				"Slack, Mattermost and Google Chat, `discord` for Discord, and `teams` for a workflow of Microsoft " +
-				"Teams. These three formats need no key."},
+				"Teams. These three formats need no signing key."},
 		field: plain(oneOf(FormatStandard, FormatText, FormatDiscord, FormatTeams),
 			func(r *Receiver) *WebhookFormat { return &r.Format }),
 	},

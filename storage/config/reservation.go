@@ -125,8 +125,8 @@ var reservationKeys = []Entry[Reservation]{
 	{
 		Key: Key{Name: "one-device", Default: "off", Text: "Assume that only one device at a time is " +
 			"connected at the switch port or other place, and give the address to a new device at once. If " +
-			"the old device still runs, even at another port, both have the address. Turning this on " +
-			"affects only later bookings: existing bookings are not cut short."},
+			"the old device still runs, even at another port, both devices have the address. Turning this " +
+			"on affects only later bookings: existing bookings are not cut short."},
 		field: toggle(func(r *Reservation) *bool { return &r.OneDevice }),
 	},
 	{
@@ -136,9 +136,9 @@ var reservationKeys = []Entry[Reservation]{
 	},
 	{
 		Key: Key{Name: "keep", Default: "off", Since: feature.AddedHosts, Text: "Keep this reservation even if " +
-			"you apply a file that lacks it. The reservation is removed only if the file's first line " +
-			"names a revision that contains the reservation. The cluster sets this key if a command or a " +
-			"program adds a reservation to the configuration."},
+			"you apply a file that lacks it. Such a file removes the reservation only if its first line " +
+			"names a revision that had the reservation, which shows that you deleted it. The cluster sets " +
+			"`keep` if a command or a program adds a reservation to the configuration."},
 		field: toggle(func(r *Reservation) *bool { return &r.Keep }),
 	},
 	inheriting(func(r *Reservation) *Settings { return &r.Settings }),

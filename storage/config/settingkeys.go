@@ -27,8 +27,8 @@ var settings = [...]Setting{
 	{
 		Key{Name: "lease.max", Source: "RFC 2131 §4.3.1",
 			Text: "The longest lease time that a client can get by requesting one. If no level sets this " +
-				"key, a client gets at most its own default lease time. Below feature level 11, the limit is that " +
-				"default or 24h, whichever is longer."},
+				"key, a client gets at most the `lease.default` that applies to it. Below feature level " +
+				"11, the limit is that default or 24h, whichever is longer."},
 		optional(leaseTimes, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.Lease.Max, &e.LeaseMax
 		}),
@@ -63,8 +63,8 @@ var settings = [...]Setting{
 		Key{Name: "t1", Default: "50%", Source: "RFC 2131 §4.4.5",
 			Text: "The time after which a client renews its lease (option 58): a percentage of the lease " +
 				"time, or a duration such as `15m`. For IPv6, a percentage refers to the preferred " +
-				"lifetime. A duration that is not shorter than `t2` is replaced by the percentage of an " +
-				"outer level, or else by the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would be " +
+				"lifetime. If the duration is `t2` or longer, the percentage that an outer level sets for " +
+				"`t1` applies, or else the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would be " +
 				"too close to `t2`, it is replaced by half of `t2`. The minimum distance is 10 s, or a " +
 				"third of `t2` if that is less."},
 		timer(func(s *Settings, e *Effective) timerFields {
@@ -134,7 +134,7 @@ var settings = [...]Setting{
 		Key{Name: "ipv6-only", Default: "off", Source: "RFC 8925 §3.3", Family: IPv4Only,
 			Text: "Assign no IPv4 address to clients that can work without one, even if addresses are " +
 				"free. Such clients request the option `v6-only-preferred`, which must be set at this " +
-				"level or above. Clients treat values below 300 as 300."},
+				"level or above. If that option is below 300, clients use 300."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.IPv6Only, &e.IPv6Only }),
 	},
 	{
@@ -248,9 +248,10 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "bootp.lease", Default: "infinite", Family: IPv4Only,
-			Text: "The lease time of a BOOTP client; the booking factor applies. With `infinite`, the address " +
-				"stays booked until you run `dhcpctl lease delete --force`. Set a duration only if every device " +
-				"sends a new request within that time; otherwise two devices can have the same address."},
+			Text: "The lease time of a BOOTP client; `booking.factor` extends its booking. With " +
+				"`infinite`, the address stays booked until you run `dhcpctl lease delete --force`. Set a " +
+				"duration only if every device sends a new request within that time; otherwise two devices " +
+				"can have the same address."},
 		optional(bootpLeases, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.BOOTP.Lease, &e.BOOTP.Lease
 		}),
@@ -301,8 +302,8 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "unicast", Default: "ignore", Source: "RFC 9915 §16", Family: IPv6Only, Since: feature.IPv6,
-			Text: "Whether to answer clients that send to a node's own address: `answer` or `ignore`. Older servers " +
-				"allowed clients to send in this way."},
+			Text: "Whether to answer clients that send by unicast to a node's address: `answer` or " +
+				"`ignore`. Older DHCPv6 servers allowed clients to use unicast."},
 		nonZero(oneOf(UnicastIgnore, UnicastAnswer), func(s *Settings, e *Effective) (*Unicast, *Unicast) {
 			return &s.Unicast, &e.Unicast
 		}),
@@ -359,10 +360,11 @@ var settings = [...]Setting{
 	{
 		Key{Name: "identity.card-handover", Default: "off", Since: feature.FirmLeases,
 			Levels: AtTop | InNetwork | InSubnet,
-			Text: "Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, " +
-				"even if it has another DUID, for example from an installer to the installed system. Such " +
-				"a lease can pass to another client before its booking ends. Leave this off if guests or " +
-				"containers send from their host's hardware address."},
+			Text: "Pass a reserved IPv6 address or prefix on to each operating system that starts on the " +
+				"same network card, even if it has another DUID, for example from an installer to the " +
+				"installed system. Such a lease can pass to another client before its booking ends. Leave " +
+				"this off if guests or containers send from their host's hardware address, because they " +
+				"would take the host's IPv6 address."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.CardHandover, &e.Identity.CardHandover
 		}),
@@ -371,9 +373,9 @@ var settings = [...]Setting{
 		Key{Name: "identity.old-device-gone", Default: "off", Since: feature.OldDevices,
 			Levels: AtTop | InNetwork | InSubnet,
 			Text: "Assume that the former device is gone whenever a reserved address passes to another device. The " +
-				"leader then releases the former device's lease, and deletes it as soon as every node has applied the " +
-				"release. Use this where programs rebuild machines. If the former device still runs, both devices have " +
-				"the address. A lease from a pool is never deleted."},
+				"leader then releases the former device's lease, and deletes it as soon as every node has " +
+				"applied the release. Use this where machines are rebuilt automatically. If the former " +
+				"device still runs, both devices have the address. A lease from a pool is never deleted."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.OldDeviceGone, &e.Identity.OldDeviceGone
 		}),
@@ -382,12 +384,12 @@ var settings = [...]Setting{
 		Key{Name: "identity.one-lease-per-client", Default: "off",
 			Levels: AtTop | InNetwork | InSubnet,
 			Text: "When a client is bound in a new subnet, release its addresses in other subnets. If the " +
-				"subnets are on two links, both links need this setting. The old addresses stay booked until their " +
-				"bookings end, except with `early-reuse`. " +
-				"With `early-reuse`, a device that returns to its first link without sending a " +
-				"DHCP request may use an address that now belongs to another client. Leave this " +
-				"off if the same identifier is used in two places at once, for example by a host " +
-				"with two network cards, because each renewal would release the other lease."},
+				"subnets are on different links, both links need this setting. The old addresses stay " +
+				"booked until their bookings end, except with `early-reuse`. With `early-reuse`, a device " +
+				"that returns to its first link without sending a DHCP request may use an address that now " +
+				"belongs to another client. Leave this off if the same identifier is used in two places at " +
+				"once, for example by a host with two network cards, because each renewal would release " +
+				"the other lease."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.OneLease, &e.Identity.OneLease
 		}),
@@ -405,13 +407,12 @@ var settings = [...]Setting{
 				"mapping under the name of its space; in option 125, under the enterprise number or the " +
 				"name of the enterprise's space. Sub-options of the same space are inherited one by one; " +
 				"raw octets are inherited as a whole.\n" +
-				"If no address is free, `auto-config` tells clients that send this option whether to " +
-				"choose a link-local address (RFC 2563 §2.3). If `auto-config` is not set, these clients " +
-				"get no answer. `v6-only-preferred` is sent only to clients that request it (RFC 8925 " +
-				"§3.3).\n" +
-				"To restrict a value to certain classes, write `{value: VALUE, classes: [CLASS]}`. In a " +
-				"list of such values, the first match applies. If no value matches, the option is " +
-				"inherited from the outer levels."},
+				"If no address is free, `auto-config` tells clients that send `auto-config` themselves " +
+				"whether to choose a link-local address (RFC 2563 §2.3). If `auto-config` is not set, " +
+				"these clients get no answer. `v6-only-preferred` is sent only to clients that request it " +
+				"(RFC 8925 §3.3).\nTo restrict a value to certain classes, write `{value: VALUE, classes: " +
+				"[CLASS]}`. In a list of such values, the first match applies. If no value matches, the " +
+				"option is inherited from the outer levels."},
 		structured("mapping", func(s *Settings) bool { return len(s.Options) > 0 || len(s.Guarded) > 0 },
 			func(e *Effective, s *Settings) {
 				e.Options, e.guarded = overlay(e.Options, s.Options), guardedUnder(e.guarded, s)
@@ -444,8 +445,8 @@ var settings = [...]Setting{
 			Text: "DHCPv6 options that are sent even if the client did not request them. If the list has " +
 				"`preference` (feature level 4), the preference is sent in every ADVERTISE, and in every " +
 				"REPLY that has options. With `client-fqdn` (feature level 10), a client that sends no " +
-				"name is still told its DNS name, or else the `hostname` of its reservation. An inner " +
-				"level cannot undo this key."},
+				"name is still told its DNS name, or else the `hostname` of its reservation. At an inner " +
+				"level, `never-send6` can cancel any listed option except these two."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.sending(s.AlwaysSend6, true) }),
 	},

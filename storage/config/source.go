@@ -139,8 +139,9 @@ var sourceKeys = []Entry[Source]{
 		field: plain(tableURLs, func(s *Source) *string { return &s.URL }),
 	},
 	{
-		Key: Key{Name: "subnets", Text: "The prefixes in which the source may reserve addresses. Other rows are " +
-			"refused, and the source's earlier reservations outside these prefixes become manual ones. Default: all."},
+		Key: Key{Name: "subnets", Text: "The prefixes in which the source may reserve addresses. Rows with " +
+			"other addresses are refused, and the source's earlier reservations outside these prefixes " +
+			"become manual ones. Default: all."},
 		field: list(prefixes, func(s *Source) *[]netip.Prefix { return &s.Subnets }),
 	},
 	{
@@ -152,16 +153,18 @@ var sourceKeys = []Entry[Source]{
 	},
 	{
 		Key: Key{Name: "max-removals", Text: "The maximum number of reservations that the source may remove " +
-			"within 10 minutes. Moving a reservation to another address or device counts as a removal. So " +
-			"does losing a host name, or losing a label because the table no longer has its column. If a " +
-			"table exceeds the maximum or has no rows, only its additions are applied until a person " +
-			"accepts the rest. For labels that affect booting, see docs/operations/inventory.md. Default: " +
-			"10% of the source's reservations, and at least 10."},
+			"within 10 minutes. Moving a reservation to another address or device counts as a removal. A " +
+			"reservation also counts as removed if it loses its host name, or if it loses a label because " +
+			"the inventory's table no longer has the label's column. If a table would remove more than " +
+			"this maximum or has no rows, only its additions are applied until a person accepts the other " +
+			"changes. For labels that affect booting, see docs/operations/inventory.md. Default: 10% of " +
+			"the source's reservations, and at least 10."},
 		field: pointer(wholeNumber[uint32](0, 1_000_000), func(s *Source) **uint32 { return &s.MaxRemovals }),
 	},
 	{
 		Key: Key{Name: "columns", Since: feature.NamedColumns, Text: "The meaning of the table's columns, such " +
-			"as `address=host_ip`. See docs/operations/inventory.md. Default: the headings decide."},
+			"as `address=host_ip`. See docs/operations/inventory.md. By default, columns are recognized by " +
+			"their headings."},
 		field: list(namedColumns, func(s *Source) *[]string { return &s.Columns }),
 	},
 	{

@@ -104,8 +104,9 @@ var subnetKeys = slices.Concat(
 	[]Entry[Subnet]{
 		{
 			Key: Key{Name: "relays", Text: "The relay agents (`giaddr`) that may forward messages for this " +
-				"subnet. If an agent's address is in no subnet, its clients belong to the first subnet " +
-				"that lists the agent and admits their classes. By default, all relay agents are allowed."},
+				"subnet. If an agent's address is in no subnet, a client behind that agent belongs to the " +
+				"first subnet that lists the agent and admits the client's classes. By default, all relay " +
+				"agents are allowed."},
 			field: list(hosts, func(s *Subnet) *[]netip.Addr { return &s.Relays }),
 		},
 		{
@@ -117,8 +118,8 @@ var subnetKeys = slices.Concat(
 					"to the subnet of that address. By default, clients belong to the subnet that contains the " +
 					"interface's address. " +
 					"If the node has no address in the subnet, clients send their renewals " +
-					"through a router. Clients that cannot reach the node in this way get no " +
-					"answer until they rebind."},
+					"through a router. Clients that cannot reach the node through a router get no answer " +
+					"until they rebind."},
 			field: list(words.called("interface"), func(s *Subnet) *[]string { return &s.Interfaces }),
 		},
 		{
@@ -141,8 +142,8 @@ var subnetKeys = slices.Concat(
 		{
 			Key: Key{Name: "server-identifier", Source: "RFC 2132 §9.7", Family: IPv4Only, Since: feature.NAT,
 				Text: "The server identifier (option 54) if this subnet reaches the nodes through NAT or a load " +
-					"balancer. No node takes the address, so the network must forward packets for UDP port 67 of this " +
-					"address to the nodes."},
+					"balancer. No node adds this address to an interface, so the network must forward " +
+					"packets for UDP port 67 of this address to the nodes."},
 			field: plain(servers, func(s *Subnet) *netip.Addr { return &s.ServerID }),
 		},
 		{
@@ -186,13 +187,12 @@ var subnetKeys = slices.Concat(
 		},
 		{
 			Key: Key{Name: "reservations", Text: "Addresses and settings for individual clients. A " +
-				"reservation is for a device, a place or a class.\n" +
-				"A device is matched by any of `hardware`, `client-id` and `duid`. All identifiers of a " +
-				"device are treated as one client with one lease.\n" +
-				"A place is matched by `circuit-id`, `remote-id` and `relay-id` in option 82. All keys " +
-				"that you set must match; if a key has a list, one of its values must match.\n" +
-				"Each device at a place or in a class is a separate client. A new device gets the address " +
-				"once the previous device can no longer use it."},
+				"reservation is for a device, a class, or a place such as a switch port.\nA device is " +
+				"matched by any of `hardware`, `client-id` and `duid`. All identifiers of a device are " +
+				"treated as one client with one lease.\nA place is matched by `circuit-id`, `remote-id` " +
+				"and `relay-id` in option 82. All keys that you set must match; if a key has a list, one " +
+				"of its values must match.\nEach device at a place or in a class is a separate client. A " +
+				"new device gets the address once the previous device can no longer use it."},
 			field: mappings(func(s *Subnet) *[]Reservation { return &s.Reservations }),
 			parts: func(f *flattener, parent *item, s *Subnet) {
 				f.reservations(parent, StepReservation, s.Reservations)

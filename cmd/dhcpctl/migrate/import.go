@@ -270,7 +270,7 @@ IPv4 and IPv6, and --apply replaces the whole configuration.
 
 By default the result is printed. --out writes the result to a file, and --apply applies
 it to the cluster at once. A report shows what was changed or could not be imported,
-with the line, the reason and any remedy. If Port67 cannot identify the clients of a
+with the line, the reason and any remedy. If Port67 cannot tell which clients may use a
 pool, the pool is left out, so that its addresses do not go to the wrong clients.
 
 By default, host names that are used instead of addresses are left out. With --resolve,

@@ -68,7 +68,7 @@ Record the capture on the old server, for at least half a lease time:
 
 Without a capture, only the addresses of the leases and reservations are checked. A lease
 file may be copied before, during or after the capture. The first line of the report
-counts each client once, under its most serious difference.
+counts each client once, under the client's most serious difference.
 
 With -o json, the field cause is an outcome, such as exhausted, or one of these keywords:
 outside_pools, class_mismatch, reserved, reserved_for_other, held_by_other, not_set,

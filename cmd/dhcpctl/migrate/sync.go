@@ -54,7 +54,8 @@ paths.
 If a new host is left out for a reason that you can correct, the command applies the
 rest, and exits with 1 until you correct the host or add --accept. With -o json, such
 hosts are under left_out. A host without a hardware address needs no --accept, because
-it awaits discovery. For dnsmasq, leave that field empty: dhcp-host=,n4,10.67.2.4.
+the provisioning system has yet to discover it. For dnsmasq, leave the field of the
+hardware address empty: dhcp-host=,n4,10.67.2.4.
 
 Each run, except a dry run, reports its result to the cluster for the alarm sync_stale.
 Reporting needs a finalized upgrade, and an account with the role editor that is not

@@ -12,8 +12,8 @@ type entry struct{ word, is, do string }
 const (
 	exhaustedRemedy = "The log and dhcpctl explain show why the addresses are not free. If they are " +
 		"leased, enlarge the pool, shorten the lease time, or find out which devices use so many addresses. If " +
-		"they were released, set early-reuse: on for the subnet, which applies to later leases. If they were " +
-		"declined, find the devices that use them, then run dhcpctl lease clear-declined ADDRESS."
+		"they were released, set early-reuse: on for the subnet; this helps only for later leases. If they " +
+		"were declined, find the devices that use them, then run dhcpctl lease clear-declined ADDRESS."
 	noOpenPoolRemedy = "If the client should be served, add a pool for it, or reserve an address for it. " +
 		"dhcpctl explain shows the client's classes and the pools of its link. If the client should not be " +
 		"served, list one of its classes under deny, so that it is no longer reported."
@@ -175,8 +175,8 @@ var outcomes = [...]entry{
 	},
 	UntrustedRelay: {
 		"untrusted_relay", "The client got no answer because its relay agent is not listed under relay-trust. " +
-			"The nodes either drop the agent's messages, or ignore the link selection sub-option that " +
-			"names the client's link.",
+			"The nodes either drop the agent's messages, or cannot find the client's link because they " +
+			"ignore the agent's link selection sub-option.",
 		"Add the relay agent to agents under relay-trust. If it is not yours, find out which device sends from " +
 			"its address.",
 	},
@@ -198,17 +198,19 @@ var outcomes = [...]entry{
 	},
 	OutOfTouch: {
 		"out_of_touch",
-		"This node has had no contact with the leader for several seconds. It therefore offers addresses only " +
-			"to clients that have a booking or a reservation under `without-quorum`, and only when they ask again. " +
-			"If it could grant only a short lease and other nodes may serve the client, it answers only " +
-			"after the client has asked those nodes in vain. It does not answer leasequeries.",
+		"This node has had no contact with the leader for several seconds. It therefore offers an address " +
+			"only if the client asks a second time, and has either a booking or a reservation under " +
+			"`without-quorum`. If this node could grant only a short lease and other nodes may serve the " +
+			"client, this node waits until the client has asked them in vain. This node does not answer " +
+			"leasequeries.",
 		"Check the network between the nodes: dhcpctl cluster status.",
 	},
 	NewIdentity: {
 		"new_identity",
 		"This node has no quorum. The client matches a reservation under `without-quorum`, but has not had " +
 			"the reserved address with its present client identifier and network card. The client may be " +
-			"another machine, such as a guest whose own reservation this node lacks.",
+			"another machine, such as a virtual machine on the reserved host, whose own reservation is " +
+			"unknown to this node.",
 		"Start nodes until a majority is running. Once the client has had a lease from the cluster, a node " +
 			"without a quorum serves it too. If the client identifier changes at each boot, let the client " +
 			"use its hardware address as the identifier.",
@@ -247,8 +249,9 @@ var outcomes = [...]entry{
 	HolderWaits: {
 		"holder_waits",
 		"The client is no longer allowed to use its last address, but the address is not free for other " +
-			"clients yet. Until it is, the client gets neither an ACK nor a NAK. After a restore from a " +
-			"backup, this outcome can also mean that another client may be using the address.",
+			"clients yet. Until the address is free, the client gets neither an ACK nor a NAK. After a " +
+			"restore from a backup, this outcome can also mean that another client may be using the " +
+			"address.",
 		"The client gets an answer when the address becomes free, or when its pool has recovered. " +
 			"dhcpctl cluster status shows the progress of a recovery.",
 	},
