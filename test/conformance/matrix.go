@@ -152,22 +152,22 @@ The rules of [protocol.md](protocol.md) have test messages, called vectors, each
 This page lists the vectors in which a server gives another answer, and counts the other vectors.
 The messages are sent to several servers in network namespaces. All servers have the same network and
 equivalent configurations, for [DHCPv4](../test/conformance/network) and for
-[DHCPv6](../test/conformance/table6/network). The tests are defined next to these folders, in the files whose
-names begin with "table". Each test has its own clients. Unless a row says otherwise, the client is on the
-server's link, requests nothing in particular, and does not set the broadcast bit.
+[DHCPv6](../test/conformance/table6/network). Each vector is one test with its own clients. The tests are
+defined next to these two folders, in the files whose names begin with "table". Unless a row says otherwise,
+the client is on the server's link, requests nothing in particular, and does not set the broadcast bit.
 
 Each cell says whether the server gave the expected answer, or what it did instead. A difference is not
 necessarily a fault: where the RFCs leave a choice, the expected answer is our choice, and other choices can
 be just as valid. Where servers differ, the notes say which server is right. A dash means that a test was not
-run. Tests that need time to pass run only against the protocol code. RARP tests run only against Port67,
-because the other servers do not support RARP.
+run. Tests that must advance the clock run only against Port67's protocol code, without a running server.
+RARP tests run only against Port67, because the other servers do not support RARP.
 
 The tables cover only behaviour that a packet and its reply reveal. They do not cover other nodes, a second
 interface, configuration changes, or effects without a reply. [protocol.md](protocol.md) names the tests for
 the rules on those subjects.
 
 To repeat the tests, run "make conformance" as root on Debian 12. That command also writes this page.
-"make ci" runs the same tables against the protocol code, and "make lab" runs them against port67d.
+"make ci" runs the same tests against the protocol code, and "make lab" runs them against port67d.
 
 ## Differences from forge
 

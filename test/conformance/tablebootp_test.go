@@ -11,22 +11,22 @@ func reserved(i byte) Edit { return hardware(2, 0x67, 0xff, 0, 0, i) }
 
 const (
 	noteDynamic = "Kea sends a BOOTREPLY without an address, which is useless to the client. RFC 1534 §2 " +
-		"leaves the choice to the server. A BOOTP client cannot be told when its lease expires, so it gets an " +
-		"address from a pool only if the configuration allows it."
-	noteVend = "RFC 951 §7.3 defines no contents for vend, and according to RFC 1497 only clients that send " +
-		"the cookie expect options. Other clients can read only their own format. ISC dhcpd returns the " +
-		"received vendor area to hosts with a fixed address; dnsmasq writes options after the first four " +
-		"octets of the area; Kea 2.2 does not answer without the cookie."
+		"lets the server choose whether BOOTP clients get addresses from pools. A BOOTP client cannot be " +
+		"told when its lease expires, so it gets an address from a pool only if the configuration allows it."
+	noteVend = "RFC 951 §7.3 defines no contents for the vendor area, and according to RFC 1497 only " +
+		"clients that send the cookie expect options. Other clients can read only their own format. ISC " +
+		"dhcpd returns the received vendor area to hosts with a fixed address; dnsmasq writes options " +
+		"after the first four octets of the area; Kea 2.2 does not answer without the cookie."
 	noteSize = "RFC 951 §3: a message is 300 octets long, including 64 octets for the vendor area, and some " +
 		"boot ROMs cannot receive more. RFC 1542 §2.1 allows longer replies to longer requests, but does not " +
 		"require them. ISC dhcpd respects the size limit only for hosts with a fixed address, not for " +
 		"addresses from a pool, and it also overloads sname and file."
-	noteOrder = "For BOOTREPLYs, RFC 1542 §5.4 uses ciaddr before giaddr; DHCP does the reverse (RFC 2131 §4.1). Kea 2.2 sends " +
-		"nothing."
-	noteCopied = "RFC 1542 §5.4 requires servers to copy only xid, chaddr, flags and giaddr. The expected " +
-		"answer is our choice."
-	noteFile = "RFC 951 §7.3: the server replaces the name with the full path. The RFC does not say what to do with an " +
-		"unknown name. Kea 2.2 has no setting for this."
+	noteOrder = "RFC 1542 §5.4: if ciaddr and giaddr are both set, a BOOTREPLY goes to ciaddr. A DHCP " +
+		"reply goes to giaddr (RFC 2131 §4.1). Kea 2.2 sends nothing."
+	noteCopied = "RFC 1542 §5.4 requires servers to copy only xid, chaddr, flags and giaddr. We choose to " +
+		"copy hops and secs too."
+	noteFile = "RFC 951 §7.3: the server replaces the name of a boot file with its full path. The RFC does " +
+		"not say what to do with an unknown name. Kea 2.2 has no setting for file names in requests."
 	noteSName = "RFC 951 §7.3: a client that names a server wants an answer only from that server. The other " +
 		"servers do not check the name."
 	noteKnows = "RFC 951 §3: yiaddr is for clients that do not know their address. If ciaddr is set, the " +
@@ -62,13 +62,13 @@ func bootpRequests() []Vector {
 			booted(opt(optClientID, 0, 'b', 'p', '4')), boot(opt(optClientID, 0, 'b', 'p', '5')).
 				want(bootreply(), yours(leased))), Note: noteWho},
 		{Rows: "BP-003", Asks: "hardware address of zeros: silence", Steps: then(boot(hardware()).silent()),
-			Note: "Otherwise all devices that have not found their hardware address would be treated as one " +
-				"client."},
+			Note: "If a hardware address of zeros were accepted, all devices that send it would be treated " +
+				"as one client."},
 		{Rows: "BP-004", Asks: "BOOTP, then DHCP: the same address, with the lease time of DHCP", Steps: then(booted(),
 			discover().want(offer(), yours(leased), valueOf(optLease, 3600)),
 			selecting().want(ack(), yours(leased), valueOf(optLease, 3600)), boot().want(bootreply(), yours(leased))),
-			Note: "In ISC dhcpd, all leases expire by 2038, so its DHCP reply contains the time remaining until " +
-				"then."},
+			Note: "In ISC dhcpd, all leases expire by 2038, so its DHCP reply to a former BOOTP client " +
+				"contains the time remaining until then."},
 		{Rows: "BP-004", Asks: "DHCP, then BOOTP: the same address", Steps: then(bound(),
 			boot().want(bootreply(), yours(leased)))},
 		{Rows: "BP-010", Asks: "sname of another server: silence", Note: noteSName, Steps: then(
@@ -87,8 +87,8 @@ func bootpRequests() []Vector {
 			Note: "RFC 1542 §2.1 requires servers to discard such a short message, but some devices send one."},
 		{Rows: "BP-014", Asks: "260 octets where short requests are refused: silence", Steps: then(
 			boot(strict, least(260)).silent()),
-			Note: "RFC 1542 §2.1 requires servers to discard such a short message. The other servers have no " +
-				"setting for this."},
+			Note: "RFC 1542 §2.1 requires servers to discard a message of less than 300 octets. The other " +
+				"servers have no setting for this."},
 		{Rows: "BP-019", Asks: "relay of an unknown link: silence", Steps: then(boot(by("10.99.0.1")).silent()), Note: noteNone},
 		{Rows: "BP-020", Asks: "ciaddr, free: yiaddr 0", Note: noteKnows, Steps: then(
 			boot(has(own(0)), from(own(0))).want(bootreply(), yiaddr(zero), ciaddr(own(0))))},
@@ -129,8 +129,8 @@ func bootpReplies() []Vector {
 			boot().want(bootreply(), none(onlyDHCP...), none(optRelay)))},
 		{Rows: "BP-005", Asks: "option 82 of a relay: returned", Steps: then(
 			boot(far, relayInfo(1, 2, 'a', 'b')).want(bootreply(), echoed(optRelay))),
-			Note: "RFC 3046 covers only DHCP. Relay agents also add the option to BOOTREQUESTs, and expect it in " +
-				"the reply."},
+			Note: "RFC 3046 covers only DHCP. But relay agents also add option 82 to BOOTREQUESTs, and " +
+				"expect it in the reply."},
 		{Rows: "BP-005", Asks: "a request list, a lease time and option 57 in the request: no DHCP in the reply", Steps: then(
 			boot(list(1, 51, 53, 54), leaseOf(1200), maxSize(590)).want(bootreply(), none(onlyDHCP...)))},
 		{Rows: "BP-006 BP-015", Asks: "300 octets: 300 octets back, the options in 64 with cookie and End", Note: noteSize,
@@ -186,7 +186,8 @@ func bootpReplies() []Vector {
 					return ""
 				})))},
 		{Rows: "BP-013 V4-029", Asks: "checksums, TTL 64, source the server's address and port 67", Only: OnWire,
-			Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Steps: then(
+			Note: "No RFC specifies a TTL; 64 is usual. In this test, all servers send the right " +
+				"checksums, source address and port.", Steps: then(
 				boot().want(bootreply(), sumsRight()), boot(broadcastBit()).want(bootreply(), sumsRight()))},
 	}
 }

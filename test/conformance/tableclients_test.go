@@ -7,8 +7,9 @@ import (
 
 const (
 	cable     = "10.80.0.1"
-	noteFirst = "RFC 2131 does not say what happens to the address that such a client had. Two devices may have the same " +
-		"identity, and the cluster has booked both addresses (docs/safety.md, P3)."
+	noteFirst = "RFC 2131 does not say what happens to the old address of a client that takes a new one. " +
+		"Two devices may have the same identity, so the cluster keeps both addresses booked " +
+		"(docs/safety.md, P3)."
 )
 
 // firstOf returns the address that another client of the vector had first.
@@ -25,7 +26,7 @@ func matched() []Vector {
 	const exact = "RFC 2131 §4.3.1: parameters of a vendor class are sent only if the class matches exactly."
 	const kept = "A renewal passes no relay agent that could add option 82. No RFC requires servers to " +
 		"remember the option, but a client that got its address because of the option should not lose the " +
-		"address at the first renewal. Kea 2.2 and dnsmasq have no setting for this."
+		"address at the first renewal. Kea 2.2 and dnsmasq have no setting to remember the option."
 	return []Vector{
 		{Rows: "V4-017", Asks: "vendor class with a trailing NUL: matches the class", Steps: then(
 			discover(far, text(optVendor, "acme-phone\x00"), list(optDomain)).want(offer(), domain("phones.example.org"))),
@@ -44,7 +45,8 @@ func matched() []Vector {
 		{Rows: "V4-088", Asks: "class that is not served: REQUEST, silence", Steps: then(
 			reboot(is("10.68.0.201"), far, stray).silent())},
 		{Rows: "V4-088", Asks: "class that is not served: INFORM, silence", Steps: then(
-			inform(far, stray, has(is("10.68.0.9"))).silent()), Note: "The expected answer is our choice, because INFORM needs no address."},
+			inform(far, stray, has(is("10.68.0.9"))).silent()),
+			Note: "We choose to ignore an INFORM from a denied class, although an INFORM needs no address."},
 		{Rows: "V4-089", Asks: "only reservations: the reserved address", Steps: then(
 			discover(by("10.72.0.1"), hardware(2, 0x67, 0xff, 0, 0x72, 1)).want(offer(), yours(is("10.72.0.50"))))},
 		{Rows: "V4-089", Asks: "only reservations: other clients get no reply, not even a NAK", Steps: then(
@@ -86,14 +88,16 @@ func clients() []Vector {
 			discover(vista).want(offer(), broadcast()), selecting(vista).want(ack(), broadcast())),
 			Note: "RFC 2131 §4.1. Kea sends the broadcast datagram in a unicast frame to the client."},
 		{Rows: "W-002 V4-023 V4-024", Asks: "Windows 7, without the bit, then with it: the same offer, sent as the bit says",
-			Note: "RFC 2131 §4.1 applies to each message, and uses ciaddr before the broadcast bit. A server that does not " +
-				"remember its offers offers another address for each DISCOVER.", Steps: then(
+			Note: "RFC 2131 §4.1: the broadcast bit of each message decides how the reply is sent, unless " +
+				"ciaddr is set. A server that does not remember its offers answers each DISCOVER with " +
+				"another address.", Steps: then(
 				discover(ten).want(offer(), toYours()), discover(ten, secs(4)).want(offer(), yours(leased), toYours()),
 				discover(ten, broadcastBit()).want(offer(), yours(leased), broadcast()),
 				selecting(ten, broadcastBit()).want(ack(), yours(leased), broadcast()),
 				renew(leased, ten, broadcastBit()).want(ack(), at(leased, clientPort)))},
 		{Rows: "W-003 W-004", Asks: "a device that receives only broadcasts, with always-broadcast: broadcast",
-			Note: "Kea 2.2 has no setting for this.", Steps: then(discover(reserved(4)).want(offer(), broadcast()),
+			Note: "Kea 2.2 has no setting to broadcast every reply.", Steps: then(
+				discover(reserved(4)).want(offer(), broadcast()),
 				selecting(reserved(4)).want(ack(), broadcast()))},
 		{Rows: "W-006 V4-190", Asks: "Windows, INFORM for the proxy after the lease: 252, no lease time, no address",
 			Steps: then(bound(by(cable), ten), inform(windows(listInform), has(leased), unicast(leased)).want(
@@ -102,8 +106,8 @@ func clients() []Vector {
 		{Rows: "W-006 V4-066", Asks: "INFORM for option 249: the routes of option 121, and a default route",
 			Steps: then(inform(windows(listInform), has(own(0)), unicast(own(0))).want(
 				ack(), value(249, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
-			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you must configure the " +
-				"value twice."},
+			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you " +
+				"must configure the routes in both options."},
 		{Rows: "W-009", Asks: "Windows, user class as plain text: the class", Steps: then(
 			discover(by("10.68.0.1"), ten, text(77, "staff"), list(optDomain)).
 				want(offer(), valueText(optDomain, "staff.example.org"))), Note: noteUserClass},
@@ -111,7 +115,8 @@ func clients() []Vector {
 			discover(by("10.68.0.1"), opt(77, 3, 'l', 'a', 'b', 5, 's', 't', 'a', 'f', 'f'), list(optDomain)).
 				want(offer(), valueText(optDomain, "staff.example.org"))), Note: noteUserClass},
 		{Rows: "W-012 V4-072", Asks: "Apple, 90 days asked for: a day", Steps: then(
-			discover(apple()).want(offer(), valueOf(optLease, 86400))), Note: "dnsmasq has no settings for this."},
+			discover(apple()).want(offer(), valueOf(optLease, 86400))),
+			Note: "dnsmasq has no setting for a maximum lease time."},
 		{Rows: "W-012 V4-142", Asks: "Apple, joins with the address of another network: NAK", Steps: then(
 			reboot(is("192.168.1.20"), apple()).want(nak(), broadcast())),
 			Note: "RFC 2131 §4.3.2: a wrong address SHOULD be denied. With silence the client loses a few " +
@@ -121,7 +126,7 @@ func clients() []Vector {
 			request(android(), asks(own(1)), to(heard)).want(ack(), yours(own(1))))},
 		{Rows: "W-013 V4-122", Asks: "Android 4, a server identifier of its own invention: silence", Steps: then(
 			discover(android()).want(offer()).before(), request(android(), asks(leased), to(stranger)).silent()),
-			Note: "RFC 2131 §3.1 (4): the message names another server."},
+			Note: "RFC 2131 §3.1 (4): a REQUEST that names another server gets no answer."},
 		{Rows: "W-013 W-014", Asks: "keeps using an expired lease: no other client gets the address for a while",
 			Only: InProcess, Steps: then(bound(android()), Step{Pass: 65 * time.Minute},
 				discover(asks(other(0))).client(1).want(offer(), notYours(other(0))),
@@ -143,9 +148,9 @@ func clients() []Vector {
 			discover(by("10.68.0.1"), text(optVendor, "pktc1.0:0506010100020102"), list(optDomain)).
 				want(offer(), valueText(optDomain, "two-lines.example.org")))},
 		{Rows: "W-043 V4-019 V4-029", Asks: "UDP checksum offloaded to a virtual interface: served, with complete checksums", Only: OnWire,
-			Note: "RFC 768. With a UDP socket the interface computes the checksum. Virtual interfaces may omit " +
-				"this step, and then clients that read raw frames need a setting on the server (ethtool, iptables " +
-				"CHECKSUM).", Steps: then(
+			Note: "RFC 768. If a server sends through a UDP socket, the interface computes the checksum. " +
+				"Virtual interfaces may omit this step, and then clients that read raw frames need a " +
+				"setting on the server (ethtool, iptables CHECKSUM).", Steps: then(
 				discover(sum(SumUnfinished)).want(offer(), complete()),
 				selecting(sum(SumUnfinished)).want(ack(), complete()),
 				discover(sum(SumUnfinished), broadcastBit()).want(offer(), complete()))},
@@ -168,13 +173,17 @@ func clients() []Vector {
 		{Rows: "W-048", Asks: "two relays pass on one DISCOVER: one address, to each of them", Steps: then(
 			discover(by("10.68.0.2")).want(offer(), at(is("10.68.0.2"), serverPort)),
 			discover(by("10.68.0.3")).want(offer(), yours(leased), at(is("10.68.0.3"), serverPort))),
-			Note: "A server that neither remembers offers nor chooses addresses by a hash of the client offers the next address."},
-		{Rows: "W-054 V4-170", Asks: "DECLINE of an offer, without a REQUEST: no client gets the address", Note: "RFC 2131 §4.3.3: the address MUST be marked as not available. Not all servers remember their offers.", Steps: then(discover().want(offer()).before(), decline(asks(leased), to(heard)).silent(),
-			discover(asks(other(0))).client(1).want(offer(), notYours(other(0))))},
+			Note: "A repeated DISCOVER gets another address unless the server remembers its offers or " +
+				"chooses addresses by a hash of the client."},
+		{Rows: "W-054 V4-170", Asks: "DECLINE of an offer, without a REQUEST: no client gets the address",
+			Note: "RFC 2131 §4.3.3: a declined address MUST be marked as not available. Not all servers " +
+				"remember their offers.", Steps: then(
+				discover().want(offer()).before(), decline(asks(leased), to(heard)).silent(),
+				discover(asks(other(0))).client(1).want(offer(), notYours(other(0))))},
 		{Rows: "W-055 V4-105", Asks: "dhcpcd on a link that can do without IPv4: OFFER of no address with 108", Steps: then(
 			discover(by("10.81.0.1"), dhcpcd(108)).want(offer(), yiaddr(zero), valueOf(108, 1800))),
-			Note: "RFC 8925 §3.3 allows an OFFER without an address. With other servers the offered address " +
-				"remains unused."},
+			Note: "RFC 8925 §3.3 allows an OFFER without an address. The other servers offer an address, " +
+				"which the IPv6-only client does not use."},
 		{Rows: "W-055", Asks: "dhcpcd, NAK: with server identifier, because the client may ignore the NAK otherwise", Steps: then(
 			reboot(is("10.90.0.7"), dhcpcd()).want(nak(), every(optServer)))},
 		{Rows: "W-055", Asks: "dhcpcd, supports FORCERENEW: option 145, and a nonce with the ACK", Steps: then(
@@ -185,8 +194,8 @@ func clients() []Vector {
 }
 
 const (
-	noteUserClass = "RFC 3004 §4 defines a list of texts, each with its length. Windows sends only the text. " +
-		"Expressions in Kea 2.2 cannot search a list."
+	noteUserClass = "RFC 3004 §4 defines the user class as a list of texts, each with its length. Windows " +
+		"sends one text without a length. Expressions in Kea 2.2 cannot search a list."
 	noteInfiniBand = "RFC 4390 §2.1: the broadcast bit is set, and the client identifier identifies the port. Kea sends the " +
 		"broadcast datagram in a unicast frame to the client."
 	noteSnooped = "RFC 3046 §2.2: the server returns the option. Switches drop replies that lack the option."

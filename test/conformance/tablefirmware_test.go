@@ -4,8 +4,8 @@ import "bytes"
 
 const (
 	noteFirmware = "No RFC says whether firmware uses the fields siaddr, sname and file, or options 66 and " +
-		"67. BIOS ROMs use the fields, and UEFI uses both fields and options. Other servers send the options " +
-		"if the client requests them; dnsmasq then leaves the field empty."
+		"67. BIOS ROMs use the fields, and UEFI uses both fields and options. Other servers send the " +
+		"options if the client requests them; dnsmasq then leaves the file field empty."
 )
 
 // firmwares tests devices that boot from the network with DHCP (rows W-020 to W-023, W-026).

@@ -80,8 +80,8 @@ func first(i int) func(*Memory) netip.Addr {
 const (
 	unserved = "Neither dnsmasq nor Debian's package of Kea 2.2 answers leasequeries; Kea needs a library " +
 		"that is not included."
-	notTold = unserved + " RFC 4388: the requested options SHOULD be sent, provided that the lease's client " +
-		"may get them."
+	notTold = unserved + " RFC 4388: the reply SHOULD contain each requested option that the holder of the " +
+		"lease is allowed to get."
 )
 
 // leaseQueries tests leasequery over UDP (rows LQ-001 to LQ-011).
@@ -171,16 +171,18 @@ func leaseQueryFields(hasModem Edit) []Vector {
 			Note: unserved + " RFC 3046 §2.2: a server that supports option 82 returns it."},
 		{Rows: "LQ-007", Asks: "by address and hardware address: silence", Steps: then(bound(),
 			leaseQuery(has(other(0)), byMAC(0)).client(1).silent()),
-			Note: "RFC 4388 requires the other fields to be zero. ISC dhcpd uses the address."},
+			Note: "RFC 4388 allows only one search key per leasequery. ISC dhcpd searches by the IP " +
+				"address."},
 		{Rows: "LQ-007", Asks: "by hardware address and client identifier: silence", Steps: then(bound(clientID(9)),
 			leaseQuery(byMAC(0), byID(0)).client(1).silent()),
-			Note: "RFC 4388 requires the other fields to be zero. ISC dhcpd uses one of the two identifiers."},
+			Note: "RFC 4388 allows only one search key per leasequery. ISC dhcpd uses one of the two keys."},
 		{Rows: "LQ-007", Asks: "without any key: silence", Steps: then(leaseQuery().silent()),
-			Note: "RFC 4388 does not define such a query. ISC dhcpd answers that it does not know the client."},
+			Note: "RFC 4388 does not define a leasequery without a search key. ISC dhcpd answers that it " +
+				"does not know the client."},
 		{Rows: "LQ-011", Asks: "base-time (152) and state (156) requested over UDP: returned", Steps: then(bound(),
 			leaseQuery(has(other(0)), list(optBaseTime, optLeaseState)).client(1).want(active(), every(optBaseTime),
 				value(optLeaseState, 2))),
-			Note: unserved + " RFC 6926 §6.2 defines these options for queries over TCP; we send them in reply to any query that requests " +
-				"them."},
+			Note: unserved + " RFC 6926 §6.2 defines options 152 and 156 for queries over TCP; we send " +
+				"them in reply to any query that requests them."},
 	}
 }

@@ -40,9 +40,11 @@ func reception() []Vector {
 			discover(kind(0)).want(noDHCP()))},
 		{Rows: "V4-005", Asks: "a foreign cookie: no DHCP message in reply", Steps: then(
 			discover(set(func(d *Draft) { d.Cookie = []byte("CMU\x00") })).want(noDHCP()))},
-		{Rows: "V4-006", Asks: "hlen 17: silence", Note: "chaddr has only 16 octets, so the client cannot be identified.", Steps: then(discover(hardwareLen(17)).silent())},
-		{Rows: "V4-007", Asks: "hlen 0 and no client identifier: silence", Note: "Nothing identifies the " +
-			"client (RFC 2131 §4.2), and the next such client would get the same address.", Steps: then(
+		{Rows: "V4-006", Asks: "hlen 17: silence", Note: "chaddr has only 16 octets, so a longer hardware " +
+			"address identifies no client.", Steps: then(discover(hardwareLen(17)).silent())},
+		{Rows: "V4-007", Asks: "hlen 0 and no client identifier: silence", Note: "Without a hardware " +
+			"address or a client identifier, clients cannot be told apart (RFC 2131 §4.2) and would share " +
+			"one address.", Steps: then(
 			discover(hardwareLen(0), hardware()).silent())},
 		{Rows: "V4-007", Asks: "htype 0 and no client identifier: silence", Steps: then(
 			discover(hardwareType(0)).silent()),
@@ -57,13 +59,13 @@ func reception() []Vector {
 		{Rows: "V4-025", Asks: "InfiniBand without broadcast bit: OFFER by broadcast", Steps: then(
 			discover(hardwareType(32), hardwareLen(0), hardware(), clientID(255, 1, 2, 3, 4)).
 				want(offer(), broadcast())),
-			Note: "The client should set the broadcast bit (RFC 4390 §2.1). Even without the bit, only a " +
-				"broadcast can reach the client."},
+			Note: "An InfiniBand client should set the broadcast bit (RFC 4390 §2.1). Even without the " +
+				"bit, only a broadcast can reach the client."},
 		{Rows: "V4-009", Asks: "hops 3 without giaddr: OFFER", Steps: then(discover(hops(3)).want(offer()))},
 		{Rows: "V4-010", Asks: "giaddr 255.255.255.255: never answered there", Steps: then(
 			discover(gateway("255.255.255.255")).want(offer(), toYours())),
-			Note: "No relay agent has this address. We treat the message as not relayed (V4-010); silence does " +
-				"no harm either."},
+			Note: "No relay agent has the address 255.255.255.255. We treat the message as not relayed " +
+				"(V4-010); silence does no harm either."},
 		{Rows: "V4-011", Asks: "an OFFER from a client: silence", Steps: then(discover(kind(2)).silent())},
 		{Rows: "V4-011", Asks: "an ACK from a client: silence", Steps: then(discover(kind(5)).silent())},
 		{Rows: "V4-011", Asks: "a NAK from a client: silence", Steps: then(discover(kind(6)).silent())},
@@ -73,8 +75,8 @@ func reception() []Vector {
 		{Rows: "V4-011", Asks: "message type 200: silence", Steps: then(discover(kind(200)).silent())},
 		{Rows: "V4-018", Asks: "no UDP checksum: OFFER", Only: OnWire, Steps: then(
 			discover(sum(SumNone)).want(offer()))},
-		{Rows: "V4-019", Asks: "a wrong UDP checksum: silence", Note: "RFC 768. A server with a packet socket " +
-			"must verify the checksum itself.", Only: OnWire, Steps: then(
+		{Rows: "V4-019", Asks: "a wrong UDP checksum: silence", Note: "RFC 768. A server with a packet " +
+			"socket must verify the UDP checksum itself.", Only: OnWire, Steps: then(
 			discover(sum(SumWrong)).silent())},
 	}
 }
@@ -116,8 +118,8 @@ func parsing() []Vector {
 			discover(set(func(d *Draft) { d.Behind = []byte{optType, 1, typeRelease, 9, 9} })).want(offer()))},
 		{Rows: "V4-015", Asks: "the last option cut off: OFFER", Steps: then(
 			discover(raw(optClientID, 40, 1, 2), noEnd(), least(0)).want(offer(), none(optClientID))),
-			Note: "The rest of the message is enough for an answer. A malformed option should not leave a client " +
-				"without network access."},
+			Note: "A message whose last option is cut off can still be answered. A malformed option should " +
+				"not leave a client without network access."},
 		{Rows: "V4-016", Asks: "a requested address of three octets: ignored", Note: "No RFC says what to do " +
 			"with an option of the wrong length. A malformed option should not leave a client without network " +
 			"access.", Steps: then(
@@ -128,14 +130,14 @@ func parsing() []Vector {
 			discover(opt(optLease, 0, 9)).want(offer(), valueOf(optLease, 3600)))},
 		{Rows: "V4-016", Asks: "an unknown option: ignored", Steps: then(
 			discover(opt(250, 1, 2, 3)).want(offer(), none(250)))},
-		{Rows: "V4-016", Asks: "option 53 of two octets: silence", Note: "RFC 2132 §9.6: option 53 has length " +
-			"1. The expected answer is our choice. The other servers use the first octet, and no client is known " +
-			"to send such an option.", Steps: then(
+		{Rows: "V4-016", Asks: "option 53 of two octets: silence", Note: "RFC 2132 §9.6: option 53 has " +
+			"length 1. We choose not to answer if the option is longer. The other servers use its first " +
+			"octet. No client is known to send a longer option.", Steps: then(
 			discover(kind(0), opt(optType, typeDiscover, 0)).silent())},
 		{Rows: "V4-016", Asks: "option 53 of no octet: silence", Steps: then(
 			discover(kind(0), opt(optType)).silent()),
-			Note: "RFC 2132 §9.6: option 53 has length 1. A server that treats the message as a BOOTREQUEST " +
-				"assigns an address permanently."},
+			Note: "RFC 2132 §9.6: option 53 has length 1. A server that treats a message with an empty " +
+				"option 53 as a BOOTREQUEST assigns an address permanently."},
 	}
 }
 
@@ -173,32 +175,44 @@ func destination() []Vector {
 			reboot(is("10.90.0.7")).want(nak(), broadcast()))},
 		{Rows: "V4-026 V4-151", Asks: "RENEWING another client's address on the link: NAK by broadcast", Steps: then(bound(),
 			renew(other(0)).client(1).want(nak(), broadcast())),
-			Note: "RFC 2131 §4.1: without giaddr, a DHCPNAK is always broadcast. The address in ciaddr belongs to another " +
-				"client, which would receive a unicast."},
+			Note: "RFC 2131 §4.1: without giaddr, a DHCPNAK is always broadcast. A unicast to ciaddr would " +
+				"reach the wrong client."},
 		{Rows: "V4-027", Asks: "relayed NAK: to giaddr, with broadcast bit", Note: "RFC 2131 §4.3.2: the " +
-			"server MUST set the broadcast bit. Otherwise the relay agent sends to an address that the client " +
-			"does not have.", Steps: then(bound(by("10.68.0.1")),
+			"server MUST set the broadcast bit in a relayed NAK. Otherwise the relay agent sends to an " +
+			"address that the client does not have.", Steps: then(bound(by("10.68.0.1")),
 			reboot(is("10.90.0.7"), by("10.68.0.1")).
 				want(nak(), at(is("10.68.0.1"), serverPort), flagsOf(0x8000)))},
-		{Rows: "V4-028", Asks: "DISCOVER with ciaddr 255.255.255.255: as without", Note: "RFC 2131 Table 5 requires ciaddr 0, and Table 3 requires 0 in the OFFER. Some clients send another value, and " +
-			"do not receive replies to that address.", Steps: unusual(is("255.255.255.255"))},
-		{Rows: "V4-028", Asks: "DISCOVER with a multicast ciaddr: as without", Note: "RFC 2131 Table 5 requires ciaddr 0, and Table 3 requires 0 in the OFFER. Some clients send another value, and " +
-			"do not receive replies to that address.", Steps: unusual(multicast)},
-		{Rows: "V4-028", Asks: "DISCOVER with a loopback ciaddr: as without", Note: "RFC 2131 Table 5 requires ciaddr 0, and Table 3 requires 0 in the OFFER. Some clients send another value, and " +
-			"do not receive replies to that address.", Steps: unusual(is("127.0.0.1"))},
-		{Rows: "V4-028", Asks: "DISCOVER with ciaddr off the link: as without", Note: "RFC 2131 Table 5 requires ciaddr 0, and Table 3 requires 0 in the OFFER. Some clients send another value, and " +
-			"do not receive replies to that address.", Steps: unusual(offLink)},
+		{Rows: "V4-028", Asks: "DISCOVER with ciaddr 255.255.255.255: as without", Note: "RFC 2131 Table 5 " +
+			"requires ciaddr 0 in a DISCOVER, and Table 3 requires it in an OFFER. Some clients send " +
+			"another ciaddr, but cannot receive replies there.", Steps: unusual(is("255.255.255.255"))},
+		{Rows: "V4-028", Asks: "DISCOVER with a multicast ciaddr: as without", Note: "RFC 2131 Table 5 " +
+			"requires ciaddr 0 in a DISCOVER, and Table 3 requires it in an OFFER. Some clients send " +
+			"another ciaddr, but cannot receive replies there.", Steps: unusual(multicast)},
+		{Rows: "V4-028", Asks: "DISCOVER with a loopback ciaddr: as without", Note: "RFC 2131 Table 5 " +
+			"requires ciaddr 0 in a DISCOVER, and Table 3 requires it in an OFFER. Some clients send " +
+			"another ciaddr, but cannot receive replies there.", Steps: unusual(is("127.0.0.1"))},
+		{Rows: "V4-028", Asks: "DISCOVER with ciaddr off the link: as without", Note: "RFC 2131 Table 5 " +
+			"requires ciaddr 0 in a DISCOVER, and Table 3 requires it in an OFFER. Some clients send " +
+			"another ciaddr, but cannot receive replies there.", Steps: unusual(offLink)},
 		{Rows: "V4-028 V4-045", Asks: "DISCOVER with ciaddr on the link: OFFER there", Steps: then(
 			discover(has(own(0))).want(offer(), at(own(0), clientPort), ciaddr(zero))),
 			Note: "RFC 2131 Table 5 requires ciaddr 0 in a DISCOVER, and §4.1 requires a reply to ciaddr if that " +
 				"field is set."},
-		{Rows: "V4-029", Asks: "checksums, TTL 64, source the server's address and port 67", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(
+		{Rows: "V4-029", Asks: "checksums, TTL 64, source the server's address and port 67", Note: "No RFC " +
+			"specifies a TTL; 64 is usual. In this test, all servers send the right checksums, source " +
+			"address and port.", Only: OnWire, Steps: then(
 			discover().want(offer(), sumsRight()), selecting().want(ack(), sumsRight()))},
-		{Rows: "V4-029", Asks: "the same for a broadcast reply", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(
+		{Rows: "V4-029", Asks: "the same for a broadcast reply", Note: "No RFC specifies a TTL; 64 is " +
+			"usual. In this test, all servers send the right checksums, source address and " +
+			"port.", Only: OnWire, Steps: then(
 			discover(broadcastBit()).want(offer(), sumsRight()))},
-		{Rows: "V4-029", Asks: "the same for a relayed reply", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(
+		{Rows: "V4-029", Asks: "the same for a relayed reply", Note: "No RFC specifies a TTL; 64 is usual. " +
+			"In this test, all servers send the right checksums, source address and " +
+			"port.", Only: OnWire, Steps: then(
 			discover(by("10.68.0.1")).want(offer(), sumsRight()))},
-		{Rows: "V4-029", Asks: "the same for a reply to ciaddr", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(bound(),
+		{Rows: "V4-029", Asks: "the same for a reply to ciaddr", Note: "No RFC specifies a TTL; 64 is " +
+			"usual. In this test, all servers send the right checksums, source address and " +
+			"port.", Only: OnWire, Steps: then(bound(),
 			renew(leased).want(ack(), sumsRight()))},
 	})
 }

@@ -58,9 +58,9 @@ func sizes() []Vector {
 			Note: "RFC 2131 §2: a client must be prepared for 312 octets of options, but need not accept more."},
 		{Rows: "V4-033", Asks: "option 57 = 1000: all six texts, at most 972 octets", Steps: then(
 			discover(rich, asking(6), maxSize(1000)).want(offer(), every(texts...), size(549, 972), laidOut()))},
-		{Rows: "V4-033", Asks: "option 57 = 700: at most 672 octets, and more than 548", Note: "RFC 2132 §9.10 " +
-			"limits the size. RFC 2131 §3: the last option must be End, even in the options field of an " +
-			"overloaded message.", Steps: then(
+		{Rows: "V4-033", Asks: "option 57 = 700: at most 672 octets, and more than 548", Note: "RFC 2132 " +
+			"§9.10: option 57 limits the size of the reply. RFC 2131 §3: the last option must be End, even " +
+			"in the options field of an overloaded message.", Steps: then(
 			discover(rich, asking(6), maxSize(700)).want(offer(), size(549, 672), laidOut()))},
 		{Rows: "V4-033", Asks: "option 57 = 300: taken as 576", Steps: then(
 			discover(rich, asking(3), maxSize(300)).want(offer(), every(texts[:3]...), size(300, 548))),
@@ -76,10 +76,12 @@ func sizes() []Vector {
 			Note: "RFC 2131 §4.1 allows a server to use file and sname if there is not enough room. A server " +
 				"that does not use these fields must leave out options, or exceed the size that a client must " +
 				"accept."},
-		{Rows: "V4-036", Asks: "class PXEClient: no overload", Note: "The RFCs allow overloading here. The " +
-			"expected answer is our choice, because boot ROMs read sname and file as names.", Steps: then(
+		{Rows: "V4-036", Asks: "class PXEClient: no overload", Note: "The RFCs allow overloading for PXE " +
+			"clients. We avoid it, because boot ROMs read sname and file as names.", Steps: then(
 			discover(rich, asking(6), text(optVendor, "PXEClient:Arch:00000")).want(offer(), overloadedBy(0)))},
-		{Rows: "V4-036 V4-049", Asks: "file and sname have values: no overload", Note: "Without overload the reply is too large for a client that sent no option 57 (RFC 2131 §2), unless options are left out.", Steps: then(
+		{Rows: "V4-036 V4-049", Asks: "file and sname have values: no overload", Note: "If file and sname " +
+			"cannot be overloaded, some options must be left out. Otherwise the reply is too large for a " +
+			"client that sent no option 57 (RFC 2131 §2).", Steps: then(
 			discover(by("10.74.0.1"), asking(6)).want(offer(), overloadedBy(0), size(300, 548),
 				octets("sname", 44, []byte("boot.example.org\x00")...), octets("file", 108, []byte("menu.ipxe\x00")...)))},
 		{Rows: "V4-037", Asks: "too many options: the end of the request list is dropped", Steps: then(
@@ -87,11 +89,12 @@ func sizes() []Vector {
 				want(offer(), size(300, 548), every(kept...), prefixKept(slices.Concat(texts, []byte{optDomain})...))),
 			Note: "RFC 2131 §4.3.1 says only that a server should send as many options as possible. The client's " +
 				"list is in order of preference (RFC 2132 §9.8)."},
-		{Rows: "V4-037 V4-054 V4-055", Asks: "too many options: 61 and 82 are kept", Note: "RFC 6842 §3, RFC 3046 §2.2. dnsmasq never returns option 61.", Steps: then(
+		{Rows: "V4-037 V4-054 V4-055", Asks: "too many options: 61 and 82 are kept", Note: "RFC 6842 §3, " +
+			"RFC 3046 §2.2: options 61 and 82 are returned. dnsmasq never returns option 61.", Steps: then(
 			discover(rich, asking(6), clientID(0), relayInfo(1, 2, 'a', 'b')).
 				want(offer(), every(kept...), echoed(optClientID), echoed(optRelay)))},
-		{Rows: "V4-038", Asks: "OFFER begins with options 53, 54, 51", Note: "No RFC requires this order, but " +
-			"some boot ROMs look for these options only at the beginning.", Steps: then(
+		{Rows: "V4-038", Asks: "OFFER begins with options 53, 54, 51", Note: "No RFC requires options 53, " +
+			"54 and 51 to come first, but some boot ROMs look for them only there.", Steps: then(
 			discover(list(1, 3, 6)).want(offer(), begins(optType, optServer, optLease)))},
 		{Rows: "V4-038 V4-055", Asks: "option 82 is the last", Steps: then(
 			discover(by("10.68.0.1"), list(1, 3, 6, 15), relayInfo(1, 2, 'a', 'b'), clientID(0)).
@@ -125,10 +128,12 @@ func header() []Vector {
 				4, 3, 2, 1, 1)))},
 		{Rows: "V4-042", Asks: "hops of a relayed message: 0 in the reply", Steps: then(
 			discover(by("10.68.0.1"), hops(4)).want(offer(), octets("hops", 3, 0))),
-			Note: "RFC 2131 Table 3 requires 0. A copied value does no harm."},
+			Note: "RFC 2131 Table 3 requires hops and secs to be 0 in a reply. Copying them from the " +
+				"request does no harm."},
 		{Rows: "V4-043", Asks: "secs: 0 in the reply", Steps: then(
 			discover(secs(9)).want(offer(), octets("secs", 8, 0, 0))),
-			Note: "RFC 2131 Table 3 requires 0. A copied value does no harm."},
+			Note: "RFC 2131 Table 3 requires hops and secs to be 0 in a reply. Copying them from the " +
+				"request does no harm."},
 		{Rows: "V4-044", Asks: "flags copied, reserved bits too", Steps: then(
 			discover(flags(0x4001)).want(offer(), flagsOf(0x4001)), selecting(flags(0x8001)).want(ack(), flagsOf(0x8001)))},
 		{Rows: "V4-045 V4-046", Asks: "OFFER and ACK: ciaddr 0, the same yiaddr", Steps: then(
@@ -197,9 +202,9 @@ func options() []Vector {
 			Note: "RFC 3011 §2: the option MUST be returned in every reply."},
 		{Rows: "V4-059", Asks: "sub-option 11 (RFC 5107): it is option 54 of the reply", Steps: then(
 			discover(by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).want(offer(), valueAddr(optServer, "10.68.0.1"))),
-			Note: "RFC 5107: the address in the sub-option MUST be used as the server identifier. The relay " +
-				"agent sends this sub-option so that it receives the renewals. With the server's own address, " +
-				"renewals would bypass the relay agent."},
+			Note: "RFC 5107: the address in sub-option 11 MUST be used as the server identifier. The relay " +
+				"agent sends this sub-option so that it receives the renewals. With the server's own " +
+				"address, renewals would bypass the relay agent."},
 		{Rows: "V4-059 V4-120", Asks: "a REQUEST that names that identifier: accepted", Steps: then(
 			discover(by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).want(offer()).before(),
 			request(asks(leased), optAddr(optServer, "10.68.0.1"), by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).
@@ -211,9 +216,10 @@ func options() []Vector {
 			Note: "Boot ROMs need these options even if they request none. RFC 2131 §4.3.1 leaves the choice to " +
 				"the server."},
 		{Rows: "V4-061", Asks: "no request list: no further options", Steps: then(discover().want(offer(), none(121))),
-			Note: "RFC 2131 §4.3.1 leaves the choice to the server. Clients without a list are usually small, and " +
-				"all options together may not fit. To send further options, list them under always-send. " +
-				"dhcpctl rehearse names the clients that would lose an option."},
+			Note: "RFC 2131 §4.3.1 lets the server choose the options for a client without a request list. " +
+				"Such clients are usually small devices, and one reply may not hold all options. To send " +
+				"further options, list them under always-send. dhcpctl rehearse names the clients that " +
+				"would lose an option."},
 		{Rows: "V4-060", Asks: "routers, name servers, domain and broadcast address not asked for: not sent",
 			Steps: then(discover(list(1, optNTP)).want(offer(), none(3, 6, 15, 28))),
 			Note: "RFC 2131 §4.3.1 allows options that the client has not requested. We send them only if they are " +
@@ -223,7 +229,8 @@ func options() []Vector {
 			Note:  "A client that gets no broadcast address derives the same value from the mask."},
 		{Rows: "V4-060", Asks: "the client's own host name: not repeated", Steps: then(
 			discover(list(1, optHostname), text(optHostname, "laptop")).want(offer(), none(optHostname))),
-			Note: "The client already has the name. We send option 12 only if a name is configured."},
+			Note: "The client already knows its own host name. We send option 12 only if a name is " +
+				"configured."},
 		{Rows: "V4-062", Asks: "mask not asked for: sent", Steps: then(discover(list(6)).want(offer(), every(1)),
 			selecting(list(6)).want(ack(), every(1)))},
 		{Rows: "V4-063", Asks: "an option that is always sent: present although not requested", Steps: then(
@@ -240,13 +247,13 @@ func options() []Vector {
 		{Rows: "V4-066", Asks: "3 and 121 asked for: both", Steps: then(discover(list(121, 3)).want(offer(), every(3, 121)))},
 		{Rows: "V4-066", Asks: "121 configured without a default route: the route is added", Steps: then(
 			discover(list(121, 3)).want(offer(), value(121, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
-			Note: "RFC 3442: a client that receives option 121 MUST ignore option 3, so the clients of the other " +
-				"servers have no default route. add-default-to-121: off gives the same result, and the " +
-				"importers set it."},
+			Note: "RFC 3442: a client that receives option 121 MUST ignore option 3, so the clients of the " +
+				"other servers have no default route. Port67 behaves like those servers with " +
+				"`add-default-to-121: off`, which the importers set."},
 		{Rows: "V4-066", Asks: "249 asked for: the routes of option 121, and a default route", Steps: then(discover(list(249)).want(offer(),
 			value(249, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
-			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you must configure the " +
-				"value twice."},
+			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you " +
+				"must configure the routes in both options."},
 		{Rows: "V4-067", Asks: "ACK: the options of the OFFER", Steps: then(discover(wishes).want(offer()).before(),
 			selecting(wishes).want(ack(), asOffered()))},
 	}

@@ -14,8 +14,9 @@ func leaseTimes() []Vector {
 				valueOf(optT2, 3150)))},
 		{Rows: "V4-071", Asks: "with a lease: the default again", Steps: then(bound(leaseOf(1200)),
 			discover().want(lasts(3600)...)),
-			Note: "RFC 2131 §4.3.1 requires the remaining time, which ISC dhcpd sends. Our default causes no problems for " +
-				"clients ([design: Protocol settings](design/dhcpv4.md#protocol-settings): `keep-expiry`)."},
+			Note: "RFC 2131 §4.3.1 requires an offer of the lease's remaining time, which ISC dhcpd sends. " +
+				"We offer the default lease time, which causes no problems for clients ([design: Protocol " +
+				"settings](design/dhcpv4.md#protocol-settings): `keep-expiry`)."},
 		{Rows: "V4-072", Asks: "1200 s asked for: 1200 s", Steps: then(discover(leaseOf(1200)).want(lasts(1200)...),
 			selecting(leaseOf(1200)).want(ack(), valueOf(optLease, 1200)))},
 		{Rows: "V4-072", Asks: "60 s asked for: the minimum, 600 s", Note: "dnsmasq has no settings for a " +
@@ -25,14 +26,16 @@ func leaseTimes() []Vector {
 			"a minimum and a maximum lease time: it grants at least 120 s, and at most the lease time of the " +
 			"range.", Steps: then(
 			discover(leaseOf(1_000_000)).want(lasts(86400)...))},
-		{Rows: "V4-073", Asks: "0 s asked for: the default", Note: "No RFC defines this case. The expected " +
-			"answer is our choice.", Steps: then(discover(leaseOf(0)).want(lasts(3600)...))},
+		{Rows: "V4-073", Asks: "0 s asked for: the default", Note: "No RFC defines a requested lease time " +
+			"of 0. The expected answer is our " +
+			"choice.", Steps: then(discover(leaseOf(0)).want(lasts(3600)...))},
 		{Rows: "V4-074", Asks: "an infinite lease asked for: the maximum, 86400 s", Note: "dnsmasq has no " +
 			"settings for a minimum and a maximum lease time: it grants at least 120 s, and at most the lease " +
 			"time of the range.", Steps: then(
 			discover(leaseOf(0xffffffff)).want(lasts(86400)...))},
-		{Rows: "V4-075", Asks: "an infinite lease: 51 is 4294967295, no 58 and 59", Note: "RFC 2131 §3.3. In " +
-			"ISC dhcpd, all leases expire by 2038, so it sends the time remaining until then.", Steps: then(
+		{Rows: "V4-075", Asks: "an infinite lease: 51 is 4294967295, no 58 and 59", Note: "RFC 2131 §3.3 " +
+			"defines infinite leases. In ISC dhcpd, all leases expire by 2038, so it sends the time " +
+			"remaining until then.", Steps: then(
 			discover(by("10.75.0.1")).want(offer(), valueOf(optLease, 0xffffffff), none(optT1, optT2)),
 			selecting(by("10.75.0.1")).want(ack(), valueOf(optLease, 0xffffffff), none(optT1, optT2)))},
 	}
@@ -54,9 +57,9 @@ func identities() []Vector {
 		{Rows: "V4-084", Asks: "client identifiers of one octet, two chaddrs: two clients", Steps: then(
 			bound(opt(optClientID, 1)), discover(opt(optClientID, 1), asks(other(0))).client(1).
 				want(offer(), notYours(other(0)))),
-			Note: "RFC 2132 §9.14: the minimum length is 2."},
+			Note: "RFC 2132 §9.14: a client identifier has at least 2 octets."},
 		{Rows: "V4-084", Asks: "client identifiers of no octet, two chaddrs: two clients", Note: "RFC 2132 " +
-			"§9.14: the minimum length is 2.", Steps: then(
+			"§9.14: a client identifier has at least 2 octets.", Steps: then(
 			bound(opt(optClientID)), discover(opt(optClientID), asks(other(0))).client(1).
 				want(offer(), notYours(other(0))))},
 		{Rows: "V4-086", Asks: "away on another link and back: the first address again", Steps: then(bound(),
@@ -77,7 +80,7 @@ func discovers() []Vector {
 		{Rows: "V4-100", Asks: "with a lease: the same address", Steps: then(bound(), discover().want(offer(), yours(leased)))},
 		{Rows: "V4-100", Asks: "with a lease, asks for another: the same address", Steps: then(bound(),
 			discover(asks(own(0))).want(offer(), yours(leased))),
-			Note: "RFC 2131 §4.3.1: the client's current address comes first."},
+			Note: "RFC 2131 §4.3.1: the client's current address takes precedence over a requested address."},
 		{Rows: "V4-101", Asks: "released: the same address again", Note: "RFC 2131 §4.3.1: the client gets its " +
 			"previous address if that address is free. Kea 2.2 deletes released " +
 			"leases.", Steps: then(bound(), release(leased, to(heard)).silent(),
@@ -95,14 +98,17 @@ func discovers() []Vector {
 		{Rows: "V4-105", Asks: "no free address: silence", Steps: then(discover(by("10.72.0.1")).silent())},
 		{Rows: "V4-105", Asks: "no free address, option 116 sent: OFFER of no address with 116", Steps: then(
 			discover(by("10.72.0.1"), opt(116, 1)).want(offer(), yiaddr(zero), value(116, 1))),
-			Note: "RFC 2563 §2.3. Option 116 must be configured for the link."},
+			Note: "RFC 2563 §2.3 defines the OFFER without an address. Option 116 must be configured for " +
+				"the link."},
 		{Rows: "V4-106", Asks: "an address on offer is not offered to another", Steps: then(
 			discover(asks(own(0))).want(offer(), yours(own(0))).before(),
 			discover(asks(own(0))).client(1).want(offer(), notYours(own(0)))),
-			Note: "RFC 2131 §4.3.1: a server SHOULD NOT reuse an offered address before the client responds. The " +
-				"other servers do not remember their offers, so both clients are offered the address, and one of " +
-				"them gets a NAK."},
-		{Rows: "V4-107", Asks: "DISCOVER again: the same address", Note: "A server that neither remembers offers nor chooses addresses by a hash of the client offers the next address.", Steps: then(discover().want(offer()).before(),
+			Note: "RFC 2131 §4.3.1: a server SHOULD NOT reuse an offered address before the client " +
+				"responds. The other servers do not remember their offers, so two clients are offered one " +
+				"address, and one of them gets a NAK."},
+		{Rows: "V4-107", Asks: "DISCOVER again: the same address", Note: "A repeated DISCOVER gets another " +
+			"address unless the server remembers its offers or chooses addresses by a hash of the " +
+			"client.", Steps: then(discover().want(offer()).before(),
 			discover().want(offer(), yours(leased)), discover(secs(4)).want(offer(), yours(leased)))},
 		{Rows: "V4-110", Asks: "relay of an unknown link: silence", Steps: then(discover(by("10.99.0.1")).silent())},
 		{Rows: "V4-112", Asks: "sub-option 5: an address there, answered to giaddr", Steps: then(
@@ -121,8 +127,8 @@ func discovers() []Vector {
 			discover(by("10.70.0.1")).want(offer(), inside("10.68.0.0/14")))},
 		{Rows: "V4-114", Asks: "DISCOVER with a server identifier: OFFER", Steps: then(
 			discover(optAddr(optServer, "10.67.0.77")).want(offer())),
-			Note: "RFC 2131 Table 5: a client MUST NOT send a server identifier in a DISCOVER. The server's " +
-				"behaviour is not specified; only silence would do harm."},
+			Note: "RFC 2131 Table 5: a client MUST NOT send a server identifier in a DISCOVER. The " +
+				"server's behaviour is not specified. An answer does no harm, but silence would."},
 	}
 }
 
@@ -131,15 +137,15 @@ func selects() []Vector {
 	named := func(a func(*Memory) netip.Addr) Step { return request(asks(a), to(heard)) }
 	return []Vector{
 		{Rows: "V4-120 V4-121", Asks: "the offer is accepted: ACK", Steps: then(bound(), rebind(leased).want(ack(), yours(leased)))},
-		{Rows: "V4-122", Asks: "another server chosen: silence", Note: "RFC 2131 §3.1 (4): such a REQUEST " +
-			"tells a server that was not chosen that its offer was declined. ISC dhcpd checks the identifier " +
-			"only with failover or with `server-id-check`. When dnsmasq is authoritative, it sends a NAK, which " +
-			"RFC 2131 does not provide for.", Steps: then(discover().want(offer()).before(),
+		{Rows: "V4-122", Asks: "another server chosen: silence", Note: "RFC 2131 §3.1 (4): a REQUEST that " +
+			"names one server declines the offers of all others. ISC dhcpd checks the server identifier " +
+			"only with failover or with `server-id-check`. When dnsmasq is authoritative, it sends a NAK, " +
+			"which RFC 2131 does not provide for.", Steps: then(discover().want(offer()).before(),
 			request(asks(leased), to(stranger)).silent())},
-		{Rows: "V4-122 V4-106", Asks: "another server chosen: the offer is free for others", Note: "RFC 2131 " +
-			"§3.1 (4): such a REQUEST tells a server that was not chosen that its offer was declined. ISC dhcpd " +
-			"checks the identifier only with failover or with `server-id-check`. When dnsmasq is authoritative, " +
-			"it sends a NAK, which RFC 2131 does not provide for.", Steps: then(
+		{Rows: "V4-122 V4-106", Asks: "another server chosen: the offer is free for others", Note: "RFC " +
+			"2131 §3.1 (4): a REQUEST that names one server declines the offers of all others. ISC dhcpd " +
+			"checks the server identifier only with failover or with `server-id-check`. When dnsmasq is " +
+			"authoritative, it sends a NAK, which RFC 2131 does not provide for.", Steps: then(
 			discover(asks(own(0))).want(offer(), yours(own(0))).before(),
 			request(asks(own(0)), to(stranger)).silent().before(),
 			discover(asks(own(0))).client(1).want(offer(), yours(own(0))))},
@@ -153,15 +159,18 @@ func selects() []Vector {
 			discover().client(1).want(offer()).before(), named(other(0)).client(1).want(nak()))},
 		{Rows: "V4-124", Asks: "our server identifier, no address: ACK", Steps: then(discover().want(offer()).before(),
 			request(to(heard)).want(ack(), yours(leased))),
-			Note: "RFC 2131 §4.3.2 does not allow such a message. Some clients send it, because Kea accepts it."},
-		{Rows: "V4-124", Asks: "neither server identifier nor address: silence", Note: "RFC 2131 §4.3.2 does not allow such a message, and it is unclear what the client wants.", Steps: then(request().silent())},
+			Note: "RFC 2131 §4.3.2 does not allow a REQUEST without an address. Some clients send one, " +
+				"because Kea accepts it."},
+		{Rows: "V4-124", Asks: "neither server identifier nor address: silence", Note: "RFC 2131 §4.3.2 " +
+			"does not allow a REQUEST with neither address nor server identifier, and it is unclear what " +
+			"the client wants.", Steps: then(request().silent())},
 		{Rows: "V4-125", Asks: "offered address in ciaddr, server identifier (RFC 1541): ACK", Steps: then(
 			discover().want(offer()).before(), request(has(leased), to(heard)).want(ack(), yours(leased))),
 			Note: "Clients that follow RFC 1541 send the address in ciaddr."},
 		{Rows: "V4-127", Asks: "REQUEST again: the same ACK", Steps: then(bound(),
 			request(asks(leased), to(heard)).want(ack(), yours(leased), valueOf(optLease, 3600))),
-			Note: "ISC dhcpd sends the remaining time of the lease, which is shorter if a new second has begun " +
-				"between the two REQUESTs. Both answers are correct."},
+			Note: "ISC dhcpd sends the remaining time of the lease, which is shorter if a new second has " +
+				"begun between a REQUEST and its repetition. Both answers are correct."},
 		{Rows: "V4-128", Asks: "no OFFER before, the address free: ACK", Steps: then(named(own(0)).want(ack(), yours(own(0))))},
 		{Rows: "V4-129", Asks: "another free address than the offered: ACK", Steps: then(discover().want(offer()).before(),
 			named(own(1)).want(ack(), yours(own(1))))},
@@ -184,14 +193,15 @@ func reboots() []Vector {
 			reboot(is("10.90.0.7"), quiet).silent()),
 			Note: "dnsmasq is authoritative either for all links or for none."},
 		{Rows: "V4-143", Asks: "unknown client, authoritative: NAK", Steps: then(reboot(own(0)).want(nak())),
-			Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent. An authoritative " +
-				"server knows all records for its link, so it sends a NAK, and the client need not wait ([design: " +
-				"NAK or silence](design/dhcpv4.md#nak-or-silence))."},
+			Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent. But on an " +
+				"authoritative link we know all records, so we send a NAK, and the client need not wait " +
+				"([design: NAK or silence](design/dhcpv4.md#nak-or-silence))."},
 		{Rows: "V4-143", Asks: "unknown client, not authoritative: silence", Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent.", Steps: then(
 			reboot(is("10.71.0.200"), quiet).silent())},
 		{Rows: "V4-144", Asks: "relay of an unknown link: silence", Steps: then(reboot(is("10.99.0.9"), by("10.99.0.1")).silent()),
-			Note: "The expected answer is our choice ([design: NAK or " +
-				"silence](design/dhcpv4.md#nak-or-silence)); a global setting makes the server send a NAK instead."},
+			Note: "Silence on an unknown link is our choice ([design: NAK or " +
+				"silence](design/dhcpv4.md#nak-or-silence)); with `nak-unknown-links` we send a NAK " +
+				"instead."},
 		{Rows: "V4-145", Asks: "expired, still free: ACK", Only: InProcess, Steps: then(bound(),
 			Step{Pass: 30 * time.Hour}, reboot(leased).want(ack(), yours(leased)))},
 		{Rows: "V4-146 V4-170", Asks: "an address that it has declined: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(bound(),

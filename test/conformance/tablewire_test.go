@@ -32,8 +32,9 @@ func atOnce() []Vector {
 	}
 	const noRapid = "RFC 4039: a server MAY use rapid commit. dnsmasq is the only other server that supports " +
 		"it, either on all links or on none."
-	const noUpdates = "RFC 4702 §2: flag N says that the server does not update the DNS; S is then 0, and " +
-		"both codes are 255. No server updates the DNS in this test. Kea sets flag N, but sends other codes."
+	const noUpdates = "RFC 4702 §2: flag N of option 81 says that the server does not update the DNS; S is " +
+		"then 0, and both RCODE fields are 255. No server updates the DNS in this test. Kea sets flag N, " +
+		"but sends other RCODEs."
 	return []Vector{
 		{Rows: "V4-111 W-015", Asks: "rapid commit: ACK with option 80, and a lease", Note: noRapid, Steps: then(
 			discover(quick, rapid).want(ack(), every(optRapid, optLease), inside("10.83.0.0/24")),
@@ -48,11 +49,12 @@ func atOnce() []Vector {
 		{Rows: "V4-111", Asks: "rapid commit where it is off: OFFER without option 80", Note: noRapid, Steps: then(
 			discover(rapid).want(offer(), none(optRapid)))},
 		{Rows: "V4-115", Asks: "secs below min-secs: silence", Steps: then(discover(patient, secs(4)).silent()),
-			Note: "ISC dhcpd is the only other server with this setting."},
+			Note: "ISC dhcpd is the only other server with a setting like `min-secs`."},
 		{Rows: "V4-115", Asks: "secs of min-secs: OFFER", Steps: then(discover(patient, secs(5)).want(offer()))},
 		{Rows: "V4-115 W-005", Asks: "secs below min-secs, octets swapped: silence", Steps: then(
 			discover(patient, secs(0x0400)).silent()),
-			Note: "Some clients swap the octets (HA-003). ISC dhcpd detects this with `check-secs-byte-order`."},
+			Note: "Some clients swap the octets of secs (HA-003). ISC dhcpd detects this with " +
+				"`check-secs-byte-order`."},
 		{Rows: "V4-115", Asks: "a REQUEST whatever secs says: ACK", Steps: then(
 			discover(patient, secs(5)).want(offer()).before(), selecting(patient, secs(0)).want(ack(), yours(leased)))},
 		{Rows: "V4-069", Asks: "option 81 not sent: none in the reply", Steps: then(
