@@ -14,19 +14,19 @@
 # in two classes, the first class in the file wins.
 
 # The lease time that clients get (option 51). A single time, as in `lease: 1h`, sets `default` and `max`, and
-# lowers a longer `min`. An inner level can still set a longer time. This form needs feature level 8.
-# (RFC 2131 §4.3.1)
+# lowers a longer `min`. An inner level can still set a longer time. The form with a single time needs feature level
+# 8. (RFC 2131 §4.3.1)
 #
 # A client that requests a lease time gets that time, limited by `min` and `max`. `min` <= `default` <= `max` must
-# hold at every level. If a level neither sets nor inherits `default` or `min`, the missing key adapts to the keys
-# that are set: with `{max: 30m}`, `default` is 30m, too.
+# hold at every level. If a level neither sets nor inherits `default` or `min`, the default of the missing key is
+# adjusted to fit this rule: with `{max: 30m}`, `default` is 30m, too.
 #
 # default: The lease time for clients that do not request one. Allowed: at least 1s. Default: 1h. (RFC 2131 §4.3.1)
 # min: The shortest lease time that a client can get by requesting one. Allowed: at least 1s. Default: 5m.
 #   (RFC 2131 §4.3.1)
 # max: The longest lease time that a client can get by requesting one. If no level sets this key, a client gets at
-#   most its own default lease time. Below feature level 11, the limit is that default or 24h, whichever is longer.
-#   Allowed: at least 1s. (RFC 2131 §4.3.1)
+#   most the `lease.default` that applies to it. Below feature level 11, the limit is that default or 24h, whichever
+#   is longer. Allowed: at least 1s. (RFC 2131 §4.3.1)
 # preferred: IPv6 only. The preferred lifetime, as a percentage of the lease time. New connections use the address
 #   only during this time. Allowed: above 0%, at most 100%. Default: 62.5%. (RFC 9915 §21.6)
 # pressure.above: The pool usage at which `lease.pressure.max` starts to apply. Allowed: above 0%, at most 100%.
@@ -41,10 +41,10 @@ lease:
   pressure: {above: 80%, max: 10m}      # max: an example
 
 # The time after which a client renews its lease (option 58): a percentage of the lease time, or a duration such as
-# `15m`. For IPv6, a percentage refers to the preferred lifetime. A duration that is not shorter than `t2` is
-# replaced by the percentage of an outer level, or else by the default. 0% < `t1` < `t2` < 100% must hold. If `t1`
-# would be too close to `t2`, it is replaced by half of `t2`. The minimum distance is 10 s, or a third of `t2` if
-# that is less. Default: 50%. (RFC 2131 §4.4.5)
+# `15m`. For IPv6, a percentage refers to the preferred lifetime. If the duration is `t2` or longer, the percentage
+# that an outer level sets for `t1` applies, or else the default. 0% < `t1` < `t2` < 100% must hold. If `t1` would
+# be too close to `t2`, it is replaced by half of `t2`. The minimum distance is 10 s, or a third of `t2` if that is
+# less. Default: 50%. (RFC 2131 §4.4.5)
 t1: 50%
 
 # The time after which a client whose renewals got no answer asks all servers (option 59), written like `t1`. For
@@ -77,8 +77,8 @@ adopt-unknown: off
 nak-offlink-renew: off
 
 # Assign no IPv4 address to clients that can work without one, even if addresses are free. Such clients request the
-# option `v6-only-preferred`, which must be set at this level or above. Clients treat values below 300 as 300.
-# Default: off. (RFC 8925 §3.3)
+# option `v6-only-preferred`, which must be set at this level or above. If that option is below 300, clients use
+# 300. Default: off. (RFC 8925 §3.3)
 ipv6-only: off
 
 # If a client asks for rapid commit, answer its DISCOVER with an ACK, without OFFER and REQUEST. Use this only on
@@ -120,9 +120,9 @@ always-broadcast: false
 #
 # dynamic: Assign pool addresses to BOOTP clients. A BOOTP client with a reserved address does not need this
 #   setting. Default: off. (RFC 1534 §2)
-# lease: The lease time of a BOOTP client; the booking factor applies. With `infinite`, the address stays booked
-#   until you run `dhcpctl lease delete --force`. Set a duration only if every device sends a new request within
-#   that time; otherwise two devices can have the same address. Allowed: at least 1d. Default: infinite.
+# lease: The lease time of a BOOTP client; `booking.factor` extends its booking. With `infinite`, the address stays
+#   booked until you run `dhcpctl lease delete --force`. Set a duration only if every device sends a new request
+#   within that time; otherwise two devices can have the same address. Allowed: at least 1d. Default: infinite.
 # files: The paths of boot files that clients request by a generic name. Names and paths are limited to 127 octets,
 #   and the mapping is inherited as a whole. A client that requests another file gets `boot-file-name` or, if that
 #   is not set, the name that it sent. (RFC 951 §7.3)
@@ -155,20 +155,21 @@ bootp:
 #   the operating system has no address of its own. In DHCPv6, also pass a reserved address or prefix on to a new
 #   IAID with the same DUID and network card. Turn this off if hosts that share a hardware address keep using their
 #   firmware's IP address without requesting it again. Levels: top, shared network, subnet. Default: on.
-# card-handover: Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, even
-#   if it has another DUID, for example from an installer to the installed system. Such a lease can pass to another
-#   client before its booking ends. Leave this off if guests or containers send from their host's hardware address.
-#   Levels: top, shared network, subnet. Default: off.
+# card-handover: Pass a reserved IPv6 address or prefix on to each operating system that starts on the same network
+#   card, even if it has another DUID, for example from an installer to the installed system. Such a lease can pass
+#   to another client before its booking ends. Leave this off if guests or containers send from their host's
+#   hardware address, because they would take the host's IPv6 address. Levels: top, shared network, subnet.
+#   Default: off.
 # old-device-gone: Assume that the former device is gone whenever a reserved address passes to another device. The
 #   leader then releases the former device's lease, and deletes it as soon as every node has applied the release.
-#   Use this where programs rebuild machines. If the former device still runs, both devices have the address. A
-#   lease from a pool is never deleted. Levels: top, shared network, subnet. Default: off.
+#   Use this where machines are rebuilt automatically. If the former device still runs, both devices have the
+#   address. A lease from a pool is never deleted. Levels: top, shared network, subnet. Default: off.
 # one-lease-per-client: When a client is bound in a new subnet, release its addresses in other subnets. If the
-#   subnets are on two links, both links need this setting. The old addresses stay booked until their bookings end,
-#   except with `early-reuse`. With `early-reuse`, a device that returns to its first link without sending a DHCP
-#   request may use an address that now belongs to another client. Leave this off if the same identifier is used in
-#   two places at once, for example by a host with two network cards, because each renewal would release the other
-#   lease. Levels: top, shared network, subnet. Default: off.
+#   subnets are on different links, both links need this setting. The old addresses stay booked until their bookings
+#   end, except with `early-reuse`. With `early-reuse`, a device that returns to its first link without sending a
+#   DHCP request may use an address that now belongs to another client. Leave this off if the same identifier is
+#   used in two places at once, for example by a host with two network cards, because each renewal would release the
+#   other lease. Levels: top, shared network, subnet. Default: off.
 identity: {match: strict, firmware-handover: on, card-handover: off, old-device-gone: off, one-lease-per-client: off}
 
 # The DNS names of clients.
@@ -232,9 +233,9 @@ max-reply-size: 1500
 # its space; in option 125, under the enterprise number or the name of the enterprise's space. Sub-options of the
 # same space are inherited one by one; raw octets are inherited as a whole.
 #
-# If no address is free, `auto-config` tells clients that send this option whether to choose a link-local address
-# (RFC 2563 §2.3). If `auto-config` is not set, these clients get no answer. `v6-only-preferred` is sent only to
-# clients that request it (RFC 8925 §3.3).
+# If no address is free, `auto-config` tells clients that send `auto-config` themselves whether to choose a
+# link-local address (RFC 2563 §2.3). If `auto-config` is not set, these clients get no answer. `v6-only-preferred`
+# is sent only to clients that request it (RFC 8925 §3.3).
 #
 # To restrict a value to certain classes, write `{value: VALUE, classes: [CLASS]}`. In a list of such values, the
 # first match applies. If no value matches, the option is inherited from the outer levels.
@@ -248,8 +249,8 @@ max-reply-size: 1500
 #   client's reservation, and are percent-encoded if `://` comes before them in the same word. `{{{{` stands for two
 #   braces.
 #   If a placeholder has no value, or if its value contains a control character, the next entry of the list applies.
-#   After the last entry, the value of the outer level applies. A template without `classes` can therefore be
-#   followed by other entries.
+#   After the last entry, the value of the outer level applies. So even a template without `classes` need not be the
+#   last entry.
 # classes: Classes whose clients get the value. Write `not-` before a class to exclude its clients. If you omit this
 #   key from the last value in a list, that value applies to all other clients.
 options:
@@ -306,16 +307,16 @@ by-class:
 # grace: The grace period: how long an address remains unavailable to other clients after its booking has ended.
 #   Give a duration, a percentage of the booking, or both. The grace period allows for clock errors. Allowed: from
 #   10s to 24h, and from 1% to 100%. Default: 120s + 1%.
-# pause: How long a node may be paused without noticing it. This time is added to `booking.grace`. Allowed: at most
-#   24h. Default: 60s.
+# pause: The longest pause that a node might not notice, as when its virtual machine is suspended. This time is
+#   added to `booking.grace`. Allowed: at most 24h. Default: 60s.
 booking:
   factor: 2 # Omit this key to book newcomers only for their lease time.
   grace: 120s + 1%
   pause: 60s
 
 # With `local`, a node answers a renewal on its own if the booking still covers at least half of the lease time. If
-# `booking.factor` is not set, a pool address needs more: its booking must cover the lease time minus one minute.
-# With `committed`, every renewal waits for the Raft log. Default: local.
+# `booking.factor` is not set, the booking of a pool address must also cover the lease time minus one minute. With
+# `committed`, every renewal waits for the Raft log. Default: local.
 renewals: local
 
 # Send a DHCPNAK to a rebooting client (INIT-REBOOT) on a link for which no subnet is configured. Use this only in
@@ -384,7 +385,7 @@ ddns-zones:
 # syslog: The syslog server to send to, instead of `url`: `tls://HOST`, `tcp://HOST` or `udp://HOST`. Add `:PORT`
 #   unless the port is 6514 for TLS, or 514 for TCP and UDP. (RFC 5424, RFC 5425)
 # format: The body of the webhooks. Use `text` for Slack, Mattermost and Google Chat, `discord` for Discord, and
-#   `teams` for a workflow of Microsoft Teams. These three formats need no key. Default: standard.
+#   `teams` for a workflow of Microsoft Teams. These three formats need no signing key. Default: standard.
 # events: The kinds of events to send. `lease` covers all lease events except renewals and imported leases; add
 #   `renewal` or `import` to include these. Default: [lease, reservation, node, config, alarm].
 # subnets: Send lease and reservation events only for these prefixes. Default: all.
@@ -394,7 +395,7 @@ event-receivers:
   - {name: chat, url: "https://chat.example.org/hooks/x7k2", format: text, events: [alarm]}
 
 # Inventories, such as NetBox, from whose tables the cluster takes reservations. Only the source can change these
-# reservations. If you remove a source, its reservations stay as manual ones, and its key is deleted. Only
+# reservations. If you remove a source, its reservations stay as manual ones, and its credentials are deleted. Only
 # administrators can change this list. See docs/operations/inventory.md.
 #
 # name: The name of the source in `dhcpctl source`, in alarms and in its reservations. Required. Allowed: letters,
@@ -403,18 +404,19 @@ event-receivers:
 #   have the status 200 and arrive within 60 s. Its size is limited to 64 MiB, or to a sixteenth of the node's
 #   memory if that is less. Redirects are not followed. Without this key, a job delivers the table with
 #   `dhcpctl import csv --source`.
-# subnets: The prefixes in which the source may reserve addresses. Other rows are refused, and the source's earlier
-#   reservations outside these prefixes become manual ones. Default: all.
+# subnets: The prefixes in which the source may reserve addresses. Rows with other addresses are refused, and the
+#   source's earlier reservations outside these prefixes become manual ones. Default: all.
 # every: The interval at which the leader reads `url`; the default is 1m. Without `url`, this key is the interval at
 #   which your job delivers the table. Each delivery is then recorded in the Raft log, and an alarm is raised if a
 #   table is 5 minutes late. Allowed: at most 31d.
 # max-removals: The maximum number of reservations that the source may remove within 10 minutes. Moving a
-#   reservation to another address or device counts as a removal. So does losing a host name, or losing a label
-#   because the table no longer has its column. If a table exceeds the maximum or has no rows, only its additions
-#   are applied until a person accepts the rest. For labels that affect booting, see docs/operations/inventory.md.
-#   Default: 10% of the source's reservations, and at least 10. Allowed: from 0 to 1000000.
-# columns: The meaning of the table's columns, such as `address=host_ip`. See docs/operations/inventory.md.
-#   Default: the headings decide.
+#   reservation to another address or device counts as a removal. A reservation also counts as removed if it loses
+#   its host name, or if it loses a label because the inventory's table no longer has the label's column. If a table
+#   would remove more than this maximum or has no rows, only its additions are applied until a person accepts the
+#   other changes. For labels that affect booting, see docs/operations/inventory.md. Default: 10% of the source's
+#   reservations, and at least 10. Allowed: from 0 to 1000000.
+# columns: The meaning of the table's columns, such as `address=host_ip`. See docs/operations/inventory.md. By
+#   default, columns are recognized by their headings.
 # start-paused: Pause the source when it is added or gets another `url`, so that you can check its table before
 #   `dhcpctl source resume` puts the table in force. Default: off.
 reservation-sources:
@@ -474,17 +476,17 @@ relays:
 #   client that renews its own lease. Allowed: at most 1000000/s. Default: 1/s burst 5.
 # strangers: The maximum rate, per relay agent or interface, of messages that come from unknown clients and need an
 #   entry in the Raft log. These include REQUESTs for an address that was not offered to the client and that the
-#   client does not hold, and BOOTP requests for a pool address. DISCOVERs need an entry only with rapid commit, or
-#   after this node has used up its share of the free addresses. Allowed: at most 1000000/s. Default: 100/s burst
+#   client does not hold, and BOOTP requests for a pool address. DISCOVERs need a log entry only with rapid commit,
+#   or after this node has used up its share of the free addresses. Allowed: at most 1000000/s. Default: 100/s burst
 #   1000.
 # bindings-per-circuit: The maximum number of addresses per circuit. A circuit is identified by its link, its
 #   circuit-id and, if present, its remote-id. The limit applies to the whole cluster, not to each node. An address
 #   counts towards the limit until its booking ends, even after a release, except with `early-reuse`. A client that
 #   would exceed the limit is refused. The limit does not apply to reserved addresses, or to an address that is
 #   still booked for the client. After you set the limit, counting the existing leases takes a few seconds per
-#   100,000 leases. If you replace a pool, the bookings in the old pool can still count, so raise the limit until
-#   they have ended. If several relay agents on a link use the same circuit-ids, configure the agents to send a
-#   remote-id. Allowed: at most 1000000. Default: off. (RFC 3046 §3.1)
+#   100,000 leases. If you replace a pool, the bookings in the old pool can still count, so use a higher limit until
+#   those bookings have ended. If several relay agents on a link use the same circuit-ids, configure the agents to
+#   send a remote-id. Allowed: at most 1000000. Default: off. (RFC 3046 §3.1)
 # bindings-per-remote-id: The maximum number of addresses per remote-id, across all links. The addresses are counted
 #   in the same way as for `limits.bindings-per-circuit`. Allowed: at most 1000000. Default: off. (RFC 3046 §3.2)
 limits:
@@ -551,9 +553,9 @@ boot-scripts:
     #!ipxe
     chain http://images.example.org/{{label.image}}.ipxe?host={{hostname}}
 
-# Serve boot files and scripts to all subnets. Otherwise the nodes serve only subnets whose settings can send a
-# client to a node. Use this key if clients learn the boot server in another way, such as from a proxy DHCP server.
-# Default: off.
+# Serve boot files and scripts to all subnets. Otherwise the nodes serve these files only to subnets whose settings
+# can name a node as the boot server. Use this key if clients learn the boot server in another way, such as from a
+# proxy DHCP server. Default: off.
 boot-all-subnets: off
 
 # Classes of clients. Classes control which clients may use shared networks, subnets, pools and options, and can
@@ -595,7 +597,8 @@ classes:
 deny: [port:lobby 7]
 
 # Send a DHCPNAK, instead of no answer, to a rebooting or rebinding client whose class is listed in `deny` or has
-# `ignore: on`. The client still gets no answer until its last address is free for other clients. Default: off.
+# `ignore: on`. The DHCPNAK is sent only after the client's last address has become free for other clients.
+# Default: off.
 nak-denied: off
 
 # ---- Links, subnets and pools -----------------------------------------------------------------------------
@@ -609,7 +612,7 @@ nak-denied: off
 #   regardless of their other classes. In subnets and shared networks, the restriction also applies to reserved
 #   addresses. Default: all clients.
 # from: The date and time, including a time zone, from which clients can get addresses here. The answering node
-#   checks it against its own system clock.
+#   compares this time with its own system clock.
 # until: The date and time, including a time zone, until which clients can get addresses here. After that time,
 #   existing clients can keep their addresses until their bookings end. A client that restarts gives up its address
 #   earlier, if it can get another address.
@@ -638,16 +641,16 @@ subnets:
     kea-id: 7
 
     # The relay agents (`giaddr`) that may forward messages for this subnet. If an agent's address is in no subnet,
-    # its clients belong to the first subnet that lists the agent and admits their classes. By default, all relay
-    # agents are allowed.
+    # a client behind that agent belongs to the first subnet that lists the agent and admits the client's classes.
+    # By default, all relay agents are allowed.
     relays: [10.67.0.1]
 
     # Node interfaces whose clients belong to this subnet, even if the interface has no address in the subnet. If
     # several subnets list an interface, a client belongs to the first subnet that admits the client's classes.
     # However, a client that has a reserved address, or requests its previous address, belongs to the subnet of that
     # address. By default, clients belong to the subnet that contains the interface's address. If the node has no
-    # address in the subnet, clients send their renewals through a router. Clients that cannot reach the node in
-    # this way get no answer until they rebind.
+    # address in the subnet, clients send their renewals through a router. Clients that cannot reach the node
+    # through a router get no answer until they rebind.
     interfaces: [eth0]
 
     # The server identifier (option 54) that all nodes use for this subnet, and to which clients send renewals. The
@@ -672,9 +675,9 @@ subnets:
     # docs/operations/power-cut.md.
     #
     # reservations: Let a node without a quorum give reserved devices their addresses, even after a restart. The
-    #   price: if you change or remove such a reservation, another device has to wait for the address. The wait
-    #   lasts until every node has applied the change or has been removed, and `without-quorum.lease` and the grace
-    #   period have passed. Default: off.
+    #   price: if you change or remove such a reservation, another device has to wait for the address. First, every
+    #   node must have applied the change or have been removed. Then `without-quorum.lease` and the grace period
+    #   must pass. Default: off.
     # lease: The lease time that a node without a quorum grants to a reserved device, unless the device's usual
     #   lease time is shorter. Allowed: between 5m and 1d. Default: 10m.
     without-quorum: {reservations: off, lease: 10m}
@@ -685,8 +688,8 @@ subnets:
     #   address, the broadcast address or an address of a node, but you must exclude the addresses of relay agents
     #   and routers. Required.
     # length: IPv6 only. Delegate prefixes of this length to routers. The range must be one prefix outside all
-    #   subnets; if subnets lie inside it, list them in `exclude`. Without this key, the pool assigns addresses, and
-    #   its range must lie within one /64. Allowed: from 1 to 127. (RFC 9915 §6.3)
+    #   subnets; if that prefix does contain subnets, list them in `exclude`. Without this key, the pool assigns
+    #   addresses, and its range must lie within one /64. Allowed: from 1 to 127. (RFC 9915 §6.3)
     # limit: IPv6 only. The maximum number of concurrent leases in the pool, so that forged clients cannot fill the
     #   memory. A pool with `length` has no limit unless you set this key. Allowed: from 1 to 4294967295.
     #   Default: 262144.
@@ -707,7 +710,8 @@ subnets:
     # Addresses that the pools never assign. An excluded address can still be reserved for a client.
     exclude: [10.67.1.0-10.67.1.9, 10.67.2.67]
 
-    # Addresses and settings for individual clients. A reservation is for a device, a place or a class.
+    # Addresses and settings for individual clients. A reservation is for a device, a class, or a place such as a
+    # switch port.
     #
     # A device is matched by any of `hardware`, `client-id` and `duid`. All identifiers of a device are treated as
     # one client with one lease.
@@ -743,13 +747,13 @@ subnets:
     #   the answers, and need CAP_NET_RAW. This key requires `hardware` and `address`. RARP has no leases: the
     #   device keeps the address until you remove the reservation and switch the device off. Default: off. (RFC 903)
     # one-device: Assume that only one device at a time is connected at the switch port or other place, and give the
-    #   address to a new device at once. If the old device still runs, even at another port, both have the address.
-    #   Turning this on affects only later bookings: existing bookings are not cut short. Default: off.
+    #   address to a new device at once. If the old device still runs, even at another port, both devices have the
+    #   address. Turning this on affects only later bookings: existing bookings are not cut short. Default: off.
     # user-context: The JSON object that a program has stored with the host through Kea's API. It does not affect
     #   clients. Allowed: a JSON object in quotes.
-    # keep: Keep this reservation even if you apply a file that lacks it. The reservation is removed only if the
-    #   file's first line names a revision that contains the reservation. The cluster sets this key if a command or
-    #   a program adds a reservation to the configuration. Default: off.
+    # keep: Keep this reservation even if you apply a file that lacks it. Such a file removes the reservation only
+    #   if its first line names a revision that had the reservation, which shows that you deleted it. The cluster
+    #   sets `keep` if a command or a program adds a reservation to the configuration. Default: off.
     reservations:
       - hardware: 02:67:00:00:00:01
         address: 10.67.0.100
@@ -783,8 +787,8 @@ subnets:
     pools: [10.68.0.10-10.68.3.250]
 
     # The server identifier (option 54) if this subnet reaches the nodes through NAT or a load balancer. No node
-    # takes the address, so the network must forward packets for UDP port 67 of this address to the nodes.
-    # (RFC 2132 §9.7)
+    # adds this address to an interface, so the network must forward packets for UDP port 67 of this address to the
+    # nodes. (RFC 2132 §9.7)
     server-identifier: 192.0.2.67
 
 # Global reservations, for clients on any link. They have the same keys as reservations in subnets. The address is
@@ -797,12 +801,12 @@ reservations:
     address: 10.68.0.5
 
 # The identifiers by which reservations are matched, most important first. If two reservations match a client, the
-# one with the earlier identifier applies. A reservation for a place (option 82) can have several identifiers, and
-# ranks by the earliest. At equal rank, the place with more identifiers takes precedence. Identifiers that are not
-# listed are ignored, and no reservation in the file may use them. Reservations outside the file can still use an
-# unlisted identifier, but they have the lowest precedence. If an address or a device is reserved both in and
-# outside the file, the file takes precedence. Default: [class, circuit-id, remote-id, relay-id, client-id,
-# hardware].
+# one with the earlier identifier applies. A reservation for a switch port or other place (option 82) can have
+# several identifiers, and ranks by the one that is listed first. At equal rank, the reservation with more
+# identifiers takes precedence. Identifiers that are not listed are ignored, and no reservation in the file may use
+# them. Reservations outside the file can still use an unlisted identifier, but they have the lowest precedence. If
+# an address or a device is reserved both in and outside the file, the file takes precedence. Default: [class,
+# circuit-id, remote-id, relay-id, client-id, hardware].
 reservation-identifiers: [class, circuit-id, remote-id, relay-id, client-id, hardware]
 
 # Whether the reservations at the top of the file apply. If they are enabled for one subnet of a link, they apply on
@@ -826,15 +830,16 @@ reservations-in-subnet: on
 # preference: IPv6 only. How strongly clients prefer this cluster to other servers. With 255, clients do not wait
 #   for other servers. Use 0 if a second server should be preferred, for example during a migration. Allowed: from 0
 #   to 255. Default: 255. (RFC 9915 §18.3.9)
-# unicast: IPv6 only. Whether to answer clients that send to a node's own address: `answer` or `ignore`. Older
-#   servers allowed clients to send in this way. Default: ignore. (RFC 9915 §16)
+# unicast: IPv6 only. Whether to answer clients that send by unicast to a node's address: `answer` or `ignore`.
+#   Older DHCPv6 servers allowed clients to use unicast. Default: ignore. (RFC 9915 §16)
 # options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. In
 #   `vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, a level or
 #   class that lists an enterprise replaces all sub-options of that enterprise. (RFC 9915 §21)
 # always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
 #   `preference` (feature level 4), the preference is sent in every ADVERTISE, and in every REPLY that has options.
 #   With `client-fqdn` (feature level 10), a client that sends no name is still told its DNS name, or else the
-#   `hostname` of its reservation. An inner level cannot undo this key. (RFC 9915 §18.3)
+#   `hostname` of its reservation. At an inner level, `never-send6` can cancel any listed option except these two.
+#   (RFC 9915 §18.3)
 # never-send6: IPv6 only. DHCPv6 options that are never sent, even if the client requests them. (RFC 9915 §18.3)
 # server-duids: IPv6 only. DUIDs of the servers that this cluster replaces, so that the cluster answers messages
 #   that are addressed to those servers. New clients get the first DUID. Default: the cluster's own DUID.
