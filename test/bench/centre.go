@@ -49,7 +49,7 @@ const inCentre = "data centre: "
 const racksMin = 20
 
 // rowIdle is the last row of the table.
-const rowIdle = "subtracted for each second: an idle node without data"
+const rowIdle = "one idle second of an empty node (subtracted above)"
 
 // The figures of a job.
 const (
