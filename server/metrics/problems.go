@@ -32,8 +32,8 @@ func newProblems(o *Options) prometheus.Collector {
 			"alarm list. Only the kinds that occur have a series. muted is true or false.",
 			"kind", "severity", "muted"),
 		details: newGauge("problem_details", "Active alarms that are not muted, with the labels for their "+
-			"alerts. An alarm whose alert names an instance has a series only on that node. Labels that do not "+
-			"apply are empty. After 32 alarms of one kind and severity, the subject is others.",
+			"alerts. If the alert names one node as its instance, only that node has the series. Labels that "+
+			"do not apply are empty. After 32 alarms of one kind and severity, the subject is others.",
 			"kind", "severity", "interface", "outcome", "receiver", "zone", "subject"),
 	}
 }
