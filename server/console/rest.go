@@ -28,6 +28,7 @@ func newREST(api *grpc.ClientConn) (http.Handler, error) {
 	}
 	mux = runtime.NewServeMux(
 		runtime.WithMiddlewares(withoutResends(refuse), withEveryInput(refuse)),
+		runtime.WithErrorHandler(writeError),
 		runtime.WithDisablePathLengthFallback(), // It would answer a POST from curl -d like a GET.
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, json),
 		runtime.WithMarshalerOption(eventStream, &eventWriter{json}),
