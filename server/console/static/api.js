@@ -73,6 +73,12 @@ export class Unanswered extends Error {
 }
 
 /**
+ * missingHeader asks the node for the status 200 instead of 404, which the browser would log as an error. The
+ * node marks such an answer with the same header (design/admin.md#missing-objects).
+ */
+const missingHeader = "Port67-Missing";
+
+/**
  * exchange sends one request, and returns the status and the content of the answer.
  * @param {string} method
  * @param {string} path
@@ -81,7 +87,9 @@ export class Unanswered extends Error {
  */
 export async function exchange(method, path, body, more) {
   const answer = await fetch(path, { method, body: body && JSON.stringify(body), ...more });
-  return { ok: answer.ok, status: answer.status, value: withLocalTimes(await answer.text(), parse) };
+  const value = withLocalTimes(await answer.text(), parse);
+  if (answer.headers.has(missingHeader)) return { ok: false, status: 404, value };
+  return { ok: answer.ok, status: answer.status, value };
 }
 
 /**
@@ -89,7 +97,8 @@ export async function exchange(method, path, body, more) {
  * @type {(method: string, path: string, body?: Message, signal?: AbortSignal) => Promise<any>}
  */
 export async function read(method, path, body, signal) {
-  const { ok, status, value } = await exchange(method, path, body, { signal }).catch(() => {
+  const headers = method === "GET" ? { [missingHeader]: "quiet" } : undefined;
+  const { ok, status, value } = await exchange(method, path, body, { signal, headers }).catch(() => {
     signal?.throwIfAborted();
     throw new Unanswered();
   });
@@ -172,6 +181,12 @@ export const consult = (path, body, signal) => read("POST", path, body, signal);
  */
 export const known = (path, values, signal) =>
   get(path, { ...values, stale: cluster.status?.has_quorum === false || null }, signal);
+
+/**
+ * orEmpty returns the answer to a request, or an empty message if the object does not exist.
+ * @type {(request: Promise<Message>) => Promise<Message>}
+ */
+export const orEmpty = (request) => request.catch((e) => (hasStatus(e, 404) ? {} : Promise.reject(e)));
 
 /**
  * all gets every page of a list. name is the field of the response that holds the list.

@@ -1,11 +1,11 @@
 // The lines of the configuration's text that a change adds and removes.
-import { get } from "./api.js";
+import { get, orEmpty } from "./api.js";
 import { el } from "./dom.js";
 
 /** @returns {Promise<string>} the text of the configuration in force, or no text if there is none */
 export async function currentText() {
-  const { revisions } = await get("/v1/config/revisions", { page_size: 1 });
-  return revisions.length ? (await get("/v1/config")).revision.source : "";
+  const { revision } = await orEmpty(get("/v1/config"));
+  return revision?.source ?? "";
 }
 
 /**

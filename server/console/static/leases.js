@@ -1,11 +1,10 @@
 // The lease search, and the page of one address with its history and actions.
 import { inRange } from "./addresses.js";
-import { all, get, known } from "./api.js";
+import { all, get, known, orEmpty } from "./api.js";
 import { answerOf, blocksOf, freeButton } from "./blocked.js";
 import { ask } from "./dialog.js";
 import { ago, count, el, facts, fill, many, person, span, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
-import { leaseAt } from "./lookup.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
 import { relayValue } from "./relayids.js";
@@ -169,7 +168,10 @@ export function lease(place, what, _, left) {
   const [exclusion, body, history] = [el("div", {}), el("div", {}), el("div", {})];
   place.append(exclusion, body, history);
   const load = (/** @type {AbortSignal} */ signal) =>
-    Promise.all([leaseAt(what, signal), known("/v1/reservations", { search: what }, signal)]);
+    Promise.all([
+      orEmpty(known("/v1/leases/" + encodeURIComponent(what), {}, signal)),
+      known("/v1/reservations", { search: what }, signal),
+    ]);
   view(body, left, load, ([{ lease: l, last_message: heard }, { reservations }]) => {
     const r = reservations.find((/** @type {Message} */ r) => r.address === what || r.prefix === what);
     return [

@@ -2,7 +2,7 @@
 import { all, get } from "./api.js";
 import { el, fill, word } from "./dom.js";
 import { leasesOf, pageOfSubnet } from "./links.js";
-import { subnetLoader } from "./lookup.js";
+import { loadSubnet } from "./search.js";
 import { view } from "./view.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -26,9 +26,8 @@ function bounds(range) {
 export function map(place, name, parameters, left) {
   const body = el("div", {});
   place.append(body);
-  const loadSubnet = subnetLoader(name);
   view(body, left,
-    (signal) => load(loadSubnet, parameters.get("from"), signal),
+    (signal) => load(name, parameters.get("from"), signal),
     (data) => {
       const { prefix } = data.subnet;
       if (!data.shown) return location.replace(leasesOf(prefix)); // An IPv6 subnet has too many addresses.
@@ -45,13 +44,13 @@ export function map(place, name, parameters, left) {
 
 /**
  * load returns a subnet, and the block that contains the address from.
- * @param {ReturnType<typeof subnetLoader>} loadSubnet
+ * @param {string} name the prefix or the name of the subnet
  * @param {string | null} from
  * @param {AbortSignal} signal
  * @returns {Promise<{subnet: Subnet, shown?: Block}>}
  */
-async function load(loadSubnet, from, signal) {
-  const subnet = await loadSubnet(signal);
+async function load(name, from, signal) {
+  const subnet = await loadSubnet(name, signal);
   if (subnet.prefix.includes(":")) return { subnet };
   const [address, length] = subnet.prefix.split("/");
   const begin = number(address);

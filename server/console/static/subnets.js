@@ -2,11 +2,10 @@
 import { get, may } from "./api.js";
 import { count, el, facts, fill, many, span, svg } from "./dom.js";
 import { devicesOf, go, leasesOf, pageOfSubnet } from "./links.js";
-import { subnetLoader } from "./lookup.js";
 import { menu } from "./menu.js";
 import { reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
-import { allSubnets, lister } from "./search.js";
+import { allSubnets, lister, loadSubnet } from "./search.js";
 import { deletePool, deleteSubnet } from "./subnetdeletion.js";
 import { addSubnet, changeGlobalOptions, changePool, changeSubnet } from "./subnetforms.js";
 import { dense, table } from "./table.js";
@@ -90,10 +89,9 @@ function subnetPage(place, name, parameters, left) {
     document.title = `${text} · Port67`;
   };
   entitle(name);
-  const loadSubnet = subnetLoader(name);
   const reservations = lister("/v1/reservations", "reservations", { subnet: name, stale: true });
   const load = async (/** @type {AbortSignal} */ signal) => {
-    const subnet = await loadSubnet(signal);
+    const subnet = await loadSubnet(name, signal);
     const [usage, reserved] = await Promise.all([
       get(`/v1/subnets/${subnet.prefix}:usage`, {}, signal),
       reservations(signal),

@@ -3,7 +3,10 @@ import { afterEach, beforeEach, mock } from "node:test";
 import { setImmediate } from "node:timers/promises";
 
 /** @typedef {{method: string, path: string, body?: any}} Request */
-/** @typedef {(request: Request) => unknown} Answerer returns a Response, or the content of an answer */
+/**
+ * @typedef {(request: Request & {headers: Headers}) => unknown} Answerer
+ *   returns a Response, or the content of an answer
+ */
 
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"], now: 1_000_000 }));
 afterEach(() => mock.timers.reset());
@@ -43,13 +46,13 @@ export const refusal = (status, message) => Response.json({ message, details: [{
 export function fakeNode(answer) {
   /** @type {Request[]} */
   const changes = [];
-  globalThis.fetch = async (path, { method = "GET", body, signal } = {}) => {
+  globalThis.fetch = async (path, { method = "GET", body, signal, headers } = {}) => {
     signal?.throwIfAborted();
     const request = { method, path: String(path), body: body && JSON.parse(String(body)) };
     if (!["GET", "HEAD"].includes(method)) changes.push(request);
     const aborted = new Promise((_, reject) =>
       signal?.addEventListener("abort", () => reject(signal.reason)));
-    const content = await Promise.race([answer(request), aborted]);
+    const content = await Promise.race([answer({ ...request, headers: new Headers(headers) }), aborted]);
     return content instanceof Response ? content : Response.json(content ?? {});
   };
   return changes;
