@@ -41,9 +41,9 @@ function briefOf(margin) {
  */
 export function keepTopBar(left, { expired, rightsChanged }) {
   const margin = part("#margin");
-  let condition = "";
+  let condition = "quorum"; // The first requests of a page assume a quorum.
   const enter = (/** @type {string} */ now) => {
-    const changed = condition !== "" && condition !== now;
+    const changed = condition !== now;
     condition = now;
     if (changed) queueMicrotask(renewAll);
   };
