@@ -5,7 +5,7 @@
 // udp6.go and send6.go contain the differences for IPv6. senders.go and routed.go keep replies from being
 // lost for lack of a hardware address. vrf.go and uplinks.go serve routed hosts. rarp.go serves RARP, which
 // does not use UDP. standby.go handles the datagrams that other nodes should answer, and arrivals.go finds
-// those that the machine's firewall drops. quiet.go and rawcalls.go spare the scheduler needless wake-ups.
+// those that the machine's firewall drops. quiet.go spares the scheduler needless wake-ups.
 //
 // # Receiving
 //

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"port67/internal/rawudp"
 )
 
 // pair returns a quietConn on the loopback interface, and a socket that sends to it.
@@ -37,15 +39,15 @@ func pair(t *testing.T) (*quietConn, net.Conn) {
 }
 
 func read(c *quietConn) (string, error) {
-	r := receiver{conn: &c.raw}
+	r := rawudp.Receiver{Conn: &c.raw}
 	var payloads [batchMax][16]byte
 	for i := range payloads {
-		r.prepare(i, payloads[i][:])
+		r.Prepare(i, payloads[i][:])
 	}
-	if _, err := r.read(); err != nil {
+	if _, err := r.Read(); err != nil {
 		return "", err
 	}
-	return string(payloads[0][:r.datagram(0).size]), nil
+	return string(payloads[0][:r.Datagram(0).Size]), nil
 }
 
 // watchers returns the number of this process's epoll instances that wait for datagrams on the socket of c.

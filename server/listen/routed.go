@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/internal/fifomap"
+	"port67/internal/rawudp"
 	"port67/server/dhcp/outcome"
 	"port67/server/listen/routes"
 )
@@ -143,9 +144,9 @@ func (l *Listener) sendRouted(ctx context.Context, out *sendSocket, way routes.W
 	unsent := 0
 	measures := checked || out.gauge.isDue(time.Now())
 	err = out.send(ctx, func(fd int) error {
-		err := sendMessage(fd, payload, control, to)
+		err := rawudp.Send(fd, payload, control, to)
 		if measures {
-			unsent = unsentOf(fd)
+			unsent = rawudp.Unsent(fd)
 			out.gauge.note(unsent)
 		}
 		return err
@@ -226,7 +227,8 @@ func (l *Listener) checkBefore(ctx context.Context, out *sendSocket, way routes.
 		if failed {
 			most = reprobesUpTo
 		}
-		if err := out.conn.Control(func(fd uintptr) { unsent = unsentOf(int(fd)) }); err != nil || unsent < most {
+		err := out.conn.Control(func(fd uintptr) { unsent = rawudp.Unsent(int(fd)) })
+		if err != nil || unsent < most {
 			return true, err
 		}
 		if err := l.hops.kernel.Resolve(hop.Hop); errors.Is(err, unix.EPERM) {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"port67/internal/rawudp"
 	"port67/server"
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
@@ -60,20 +61,20 @@ func (l *Listener) compact(p *packet) *packet {
 // batchMax is the maximum number of datagrams per read, and controlMax the buffer size for the control
 // messages of each datagram.
 const (
-	batchMax   = 32
-	controlMax = 128
+	batchMax   = rawudp.BatchMax
+	controlMax = rawudp.ControlMax
 )
 
 // batch holds the datagrams of one read call. In a flood, batching lets the reader keep up and drop datagrams
 // by priority, before the kernel has to drop them at random.
 type batch struct {
-	receiver receiver
+	receiver rawudp.Receiver
 	packets  [batchMax]*packet // nil after take
 	pacer    pacer
 	heard    time.Time // the arrival of the last datagram on a served interface in this batch
 }
 
-func newBatch(from *socket) *batch { return &batch{receiver: receiver{conn: &from.conn.raw}} }
+func newBatch(from *socket) *batch { return &batch{receiver: rawudp.Receiver{Conn: &from.conn.raw}} }
 
 // read waits for datagrams and returns the number received. It first refills the slots that take has emptied
 // with packets from the pool.
@@ -82,9 +83,9 @@ func (b *batch) read(pool *sync.Pool) (int, error) {
 		if b.packets[i] == nil {
 			b.packets[i] = pool.Get().(*packet)
 		}
-		b.receiver.prepare(i, b.packets[i].b)
+		b.receiver.Prepare(i, b.packets[i].b)
 	}
-	return b.receiver.read()
+	return b.receiver.Read()
 }
 
 // take removes packet i from the batch and returns it.
@@ -135,7 +136,7 @@ func (l *Listener) dispatch(b *batch, n int, from *socket) {
 	waiting := l.gate.waiting()
 	b.heard = time.Time{}
 	for i := range n {
-		if why := describe(b.packets[i], b.receiver.datagram(i), &from.overflows); why != "" {
+		if why := describe(b.packets[i], b.receiver.Datagram(i), &from.overflows); why != "" {
 			l.opt.Observer.Dropped(why)
 			continue
 		}
@@ -172,9 +173,9 @@ func (p *packet) classify4() {
 }
 
 // describe sets p.in from the received message. It returns the reason to drop p, or "".
-func (l *Listener) describe(p *packet, m received, overflows *uint32) (drop string) {
-	arrival := l.readControl(m.control, overflows)
-	if m.truncated {
+func (l *Listener) describe(p *packet, m rawudp.Datagram, overflows *uint32) (drop string) {
+	arrival := l.readControl(m.Control, overflows)
+	if m.Truncated {
 		return DropTooLong
 	}
 	t := l.links.now()
@@ -187,8 +188,8 @@ func (l *Listener) describe(p *packet, m received, overflows *uint32) (drop stri
 	if !local {
 		arrival.dst = limitedBroadcast() // Some relays send to the broadcast address of our subnet.
 	}
-	p.in = server.Datagram{Payload: p.b[:m.size], Heard: arrival.at, Ingress: ingress.ingress()}
-	p.in.Ingress.Src = m.from
+	p.in = server.Datagram{Payload: p.b[:m.Size], Heard: arrival.at, Ingress: ingress.ingress()}
+	p.in.Ingress.Src = m.From
 	p.in.Ingress.Dst = arrival.dst
 	p.in.Ingress.Neighbour = l.senders4.neighbour4(ingress, p.in.Payload)
 	return ""

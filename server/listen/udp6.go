@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 
+	"port67/internal/rawudp"
 	"port67/server"
 	"port67/server/dhcp6/wire6"
 )
@@ -176,9 +177,9 @@ func (p *packet) classify6() {
 }
 
 // describe6 sets p.in from the received message. It returns the reason to drop p, or "".
-func (l *Listener) describe6(p *packet, m received, overflows *uint32) (drop string) {
-	arrival := l.readControl(m.control, overflows)
-	if m.truncated {
+func (l *Listener) describe6(p *packet, m rawudp.Datagram, overflows *uint32) (drop string) {
+	arrival := l.readControl(m.Control, overflows)
+	if m.Truncated {
 		return DropTooLong
 	}
 	on, ok := l.links.now().byIndex[arrival.ifIndex]
@@ -186,8 +187,8 @@ func (l *Listener) describe6(p *packet, m received, overflows *uint32) (drop str
 		l.unlisted.note(l.links.now(), arrival.ifIndex, arrival.dst)
 		return DropNotServed
 	}
-	p.in = server.Datagram{Payload: p.b[:m.size], Heard: arrival.at, Ingress: on.ingress()}
-	p.in.Ingress.Src = m.from
+	p.in = server.Datagram{Payload: p.b[:m.Size], Heard: arrival.at, Ingress: on.ingress()}
+	p.in.Ingress.Src = m.From
 	p.in.Ingress.Dst = arrival.dst
 	p.in.Ingress.Hardware = l.senders6.hardware(on, p.in.Ingress.Src.Addr())
 	p.in.Ingress.Neighbour = l.senders6.neighbour6(on, p.in.Ingress.Src.Addr())

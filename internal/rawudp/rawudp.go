@@ -1,4 +1,9 @@
-package listen
+// Package rawudp has the system calls that each datagram causes. They never block, so they are made without
+// telling Go's scheduler. It would wake its monitor thread, which passes the processor to another thread if a
+// call takes more than 20 µs.
+//
+// This package is a shell.
+package rawudp
 
 import (
 	"encoding/binary"
@@ -10,9 +15,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file has the system calls that each datagram causes. They never block, so they are made without
-// telling Go's scheduler. It would wake its monitor thread, which passes the processor to another thread if a
-// call takes more than 20 µs.
+// BatchMax is the maximum number of datagrams per read, and ControlMax the buffer size for the control
+// messages of each datagram.
+const (
+	BatchMax   = 32
+	ControlMax = 128
+)
 
 // socketName is a socket address of either family, as the kernel reads and writes it.
 type socketName struct {
@@ -60,8 +68,8 @@ func header(name *socketName, part *unix.Iovec, payload, control []byte) unix.Ms
 	return h
 }
 
-// sendMessage is sendmsg(2) on a non-blocking socket, for an IPv4 or IPv6 destination.
-func sendMessage(fd int, payload, control []byte, to unix.Sockaddr) error {
+// Send is sendmsg(2) on a non-blocking socket, for an IPv4 or IPv6 destination.
+func Send(fd int, payload, control []byte, to unix.Sockaddr) error {
 	name := nameOf(to)
 	var part unix.Iovec
 	h := header(&name, &part, payload, control)
@@ -72,45 +80,45 @@ func sendMessage(fd int, payload, control []byte, to unix.Sockaddr) error {
 	return nil
 }
 
-// unsentOf returns the number of bytes in the send buffer of a socket. All IP sockets support the call.
-func unsentOf(fd int) int {
+// Unsent returns the number of bytes in the send buffer of a socket. All IP sockets support the call.
+func Unsent(fd int) int {
 	var n int32
 	_, _, _ = unix.RawSyscall(unix.SYS_IOCTL, uintptr(fd), unix.SIOCOUTQ, uintptr(unsafe.Pointer(&n)))
 	return int(n)
 }
 
-// received describes one datagram that a receiver has read.
-type received struct {
-	from      netip.AddrPort
-	size      int
-	truncated bool
-	control   []byte // valid until the next read
+// Datagram describes one datagram that a Receiver has read.
+type Datagram struct {
+	From      netip.AddrPort
+	Size      int
+	Truncated bool
+	Control   []byte // valid until the next read
 }
 
-// receiver reads up to batchMax datagrams per call from a non-blocking socket.
-type receiver struct {
-	conn    syscall.RawConn
-	headers [batchMax]struct { // struct mmsghdr
+// Receiver reads up to BatchMax datagrams per call from a non-blocking socket.
+type Receiver struct {
+	Conn    syscall.RawConn
+	headers [BatchMax]struct { // struct mmsghdr
 		unix.Msghdr
 		size uint32
 	}
-	names    [batchMax]socketName
-	parts    [batchMax]unix.Iovec
-	controls [batchMax][controlMax]byte
+	names    [BatchMax]socketName
+	parts    [BatchMax]unix.Iovec
+	controls [BatchMax][ControlMax]byte
 }
 
-// prepare makes datagram i of the next read go into payload.
-func (r *receiver) prepare(i int, payload []byte) {
+// Prepare makes datagram i of the next read go into payload.
+func (r *Receiver) Prepare(i int, payload []byte) {
 	r.headers[i].Msghdr = header(&r.names[i], &r.parts[i], payload, r.controls[i][:])
 }
 
-// read waits for datagrams, and returns their number. Each place must have been prepared since it was used.
-func (r *receiver) read() (int, error) {
+// Read waits for datagrams, and returns their number. Each place must have been prepared since it was used.
+func (r *Receiver) Read() (int, error) {
 	var n uintptr
 	var errno syscall.Errno
-	err := r.conn.Read(func(fd uintptr) bool {
+	err := r.Conn.Read(func(fd uintptr) bool {
 		n, _, errno = unix.RawSyscall6(unix.SYS_RECVMMSG, fd,
-			uintptr(unsafe.Pointer(&r.headers)), batchMax, 0, 0, 0)
+			uintptr(unsafe.Pointer(&r.headers)), BatchMax, 0, 0, 0)
 		return errno != unix.EAGAIN
 	})
 	if err != nil {
@@ -122,13 +130,13 @@ func (r *receiver) read() (int, error) {
 	return int(n), nil
 }
 
-// datagram describes datagram i of the last read.
-func (r *receiver) datagram(i int) received {
+// Datagram describes datagram i of the last read.
+func (r *Receiver) Datagram(i int) Datagram {
 	h := &r.headers[i]
-	return received{
-		from:      r.names[i].addrPort(),
-		size:      int(h.size),
-		truncated: h.Flags&unix.MSG_TRUNC != 0,
-		control:   r.controls[i][:h.Controllen],
+	return Datagram{
+		From:      r.names[i].addrPort(),
+		Size:      int(h.size),
+		Truncated: h.Flags&unix.MSG_TRUNC != 0,
+		Control:   r.controls[i][:h.Controllen],
 	}
 }
