@@ -347,7 +347,8 @@ func (n *Node) Run(ctx context.Context) error {
 		})
 	}
 	for _, f := range []func(context.Context) error{
-		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
+		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.proposer.submissions.expire,
+		n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.completeRemovals, n.rejoiner.run, n.data.watch, n.states.watch,
 		n.resigner.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,

@@ -48,6 +48,8 @@ type proposal struct {
 	// doubtful is true if an earlier attempt may have succeeded. It never becomes false again.
 	doubtful atomic.Bool
 	done     chan proposalResult // receives at most one outcome; capacity 1
+	// submitted replaces ctx and done if no caller waits.
+	submitted *submission
 }
 
 type proposalResult struct {
@@ -55,7 +57,21 @@ type proposalResult struct {
 	err    error
 }
 
-func (p *proposal) end(r storage.Result, err error) { p.done <- proposalResult{r, err} }
+func (p *proposal) end(r storage.Result, err error) {
+	if p.submitted != nil {
+		p.submitted.finish(r, err)
+		return
+	}
+	p.done <- proposalResult{r, err}
+}
+
+// abandon ends the attempts for p, and returns the error for a caller that stops waiting.
+func (p *proposal) abandon() error {
+	if p.state.Swap(abandoned) == waiting && !p.doubtful.Load() {
+		return storage.ErrNoLeader
+	}
+	return storage.ErrUnknown
+}
 
 // take claims p for an attempt. It returns false if the caller has stopped waiting.
 func (p *proposal) take() bool { return p.state.CompareAndSwap(waiting, taken) }
@@ -80,10 +96,11 @@ type proposer struct {
 	done        <-chan struct{} // closed when queue is no longer read
 	extendAfter time.Duration   // the time for which extensions are collected
 
-	queue      chan *proposal   // proposals that no attempt has taken yet; at most queueMax
-	forwards   chan struct{}    // semaphore for the batches in flight to the leader
-	returned   chan []*proposal // forwarded proposals that have to be retried
-	extensions *extensionQueue
+	queue       chan *proposal   // proposals that no attempt has taken yet; at most queueMax
+	forwards    chan struct{}    // semaphore for the batches in flight to the leader
+	returned    chan []*proposal // forwarded proposals that have to be retried
+	extensions  *extensionQueue
+	submissions *submissionList
 }
 
 // newProposer returns the proposer of a node whose other parts are complete.
@@ -102,10 +119,11 @@ func newProposer(n *Node) *proposer {
 		done:        n.lifecycle.done,
 		extendAfter: n.timing.Extend,
 
-		queue:      make(chan *proposal, queueMax),
-		forwards:   make(chan struct{}, forwardsMax),
-		returned:   make(chan []*proposal, forwardsMax),
-		extensions: newExtensionQueue(),
+		queue:       make(chan *proposal, queueMax),
+		forwards:    make(chan struct{}, forwardsMax),
+		returned:    make(chan []*proposal, forwardsMax),
+		extensions:  newExtensionQueue(),
+		submissions: &submissionList{nonEmpty: make(chan struct{}, 1)},
 	}
 }
 
@@ -180,10 +198,15 @@ func (pr *proposer) propose(ctx context.Context, c storage.Command) (storage.Res
 func (pr *proposer) awaitGauged(p *proposal, asked time.Time) (storage.Result, error) {
 	pr.gauge.Asked(asked)
 	r, err := pr.await(p)
+	pr.noteAnswer(asked, err)
+	return r, err
+}
+
+// noteAnswer tells the gauge of a proposal that has ended in err, if the leader has committed or refused it.
+func (pr *proposer) noteAnswer(asked time.Time, err error) {
 	if err == nil || errors.Is(err, storage.ErrOverloaded) {
 		pr.gauge.Answered(asked, time.Now())
 	}
-	return r, err
 }
 
 func (pr *proposer) enqueue(ctx context.Context, c storage.Command, here bool) (*proposal, error) {
@@ -211,9 +234,8 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 	case <-p.ctx.Done():
 	case <-pr.done:
 	}
-	was := p.state.Swap(abandoned)
-	if was == waiting && !p.doubtful.Load() {
-		return storage.Result{}, storage.ErrNoLeader
+	if err := p.abandon(); errors.Is(err, storage.ErrNoLeader) {
+		return storage.Result{}, err
 	}
 	select { // The proposal may have completed at the same moment.
 	case o := <-p.done:

@@ -19,6 +19,7 @@ import (
 // record describes an exchange of either protocol. The steps fill it in, and diagnosis reads it at the end,
 // together with the message and the last decision.
 type record struct {
+	proposal
 	in       Datagram
 	began    time.Time
 	roles    roles // at that time

@@ -2,15 +2,15 @@
 // steps: package dhcp4 decides what a message means, and package storage holds the state that the cluster
 // agrees on.
 //
-// For a DISCOVER, a listener receives the datagram and calls Serve4. wire4 parses it. dhcp4.Decide finds the
-// client's link and a suitable address in this node's share of the free addresses, and Serve4 holds that
+// For a DISCOVER, a listener receives the datagram and calls Begin4. wire4 parses it. dhcp4.Decide finds the
+// client's link and a suitable address in this node's share of the free addresses, and Begin4 holds that
 // address in offers. dhcp4.Reply builds the OFFER, dhcp4.Destination chooses its destination, wire4 encodes
-// it, the sender transmits it, and the other nodes are notified. A REQUEST differs in one step: the cluster
-// first commits its command, and the reply is built from the committed result.
+// it, the sender transmits it, and the other nodes are notified. A REQUEST differs in one step: Begin4
+// returns a Pending, the cluster commits its command, and Finish builds the reply from the committed result.
 //
 // If another node should answer first, this node waits between deciding and acting, and stays silent if the
 // other node answers meanwhile (server/dhcp/turn). Once the other node is known to
-// receive the same messages, StandBy takes them before Serve4. Package exchange holds this node's memory of
+// receive the same messages, StandBy takes them before Begin4. Package exchange holds this node's memory of
 // exchanges.
 //
 // Read serve4.go first, then dhcp4/decision.go and dhcp4/decide.go.
@@ -18,6 +18,7 @@
 //	serve4.go       the steps from a DHCPv4 datagram to its reply
 //	serve6.go       the same for DHCPv6, with package dhcp6
 //	steps.go        the steps that both protocols share
+//	pending.go      an exchange while it waits for the log
 //	diagnosis.go    the record of an exchange, and the observers that get it at the end
 //	server.go       the Server type and the interfaces that it depends on
 //	standby.go      messages that another node should answer, held without a full parse

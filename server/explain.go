@@ -34,7 +34,13 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explain.Explanation
 	key, _ := x.Query.ClientKey()
 	double := s.double(x, exchangeOf(s.cluster, &x.Query, key))
 	b := &buffers4{record: record{in: in}, query: x.Query}
-	x.Outcome, x.Err = double.exchange4(ctx, b)
+	x.Outcome, x.Err = double.prepare4(ctx, b)
+	if double.suspend(&b.proposal) {
+		double.commit(ctx, b)
+	}
+	if b.prepared {
+		x.Outcome, x.Err = double.conclude4(ctx, b)
+	}
 	x.Outcome, x.Turn, x.Dropped = s.blameRecovery4(b, x.Outcome), b.turn, b.omitted
 	if b.noQuorumCopy != nil {
 		x.Look(b.noQuorumCopy.View(), key)
@@ -135,7 +141,14 @@ func (s *Server) Explain6(ctx context.Context, in Datagram) *explain.OfIPv6 {
 		return x
 	}
 	b.query = x.Query
-	x.Outcome, x.Err = s.double(&x.Explanation, exchangeOf6(s.cluster, &x.Query)).exchange6(ctx, b)
+	double := s.double(&x.Explanation, exchangeOf6(s.cluster, &x.Query))
+	x.Outcome = double.prepare6(ctx, b)
+	if double.suspend(&b.proposal) {
+		double.commit(ctx, b)
+	}
+	if b.prepared {
+		x.Outcome, x.Err = double.conclude6(ctx, b)
+	}
 	x.Outcome, x.Turn = s.blameRecovery6(b, x.Outcome), b.turn
 	if x.Decision = b.decision; x.Payload != nil {
 		result := &x.Result

@@ -104,7 +104,7 @@ func (s *Server) isOnlyCopy(ctx context.Context, b *buffers4) bool {
 		return false
 	}
 	s.turns.Rest()
-	defer s.turns.Resume(false)
+	defer s.turns.Resume()
 	s.clock.Wait(ctx, turn.Step, nil)
 	return !s.peers.Heard(other) && !s.peers.Reported(other)
 }

@@ -119,7 +119,7 @@ func (s *Server) probeInPath(ctx context.Context, b *buffers4, tries int) (dhcp4
 		s.notifier.Handled(b.exchange, target.Addr) // Other nodes must not choose the address during the ping.
 	}
 	s.turns.Rest()
-	defer s.turns.Resume(false)
+	defer s.turns.Resume()
 	answer := s.ask(ctx, []dhcp4.Probe{target})[0]
 	if s.tooOld(&b.in) {
 		return dhcp4.Unprobed, outcome.TooOld

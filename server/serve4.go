@@ -14,13 +14,13 @@ import (
 	"port67/storage/noquorum"
 )
 
-// Serve4 handles one DHCPv4 or BOOTP datagram, sends the reply, hands the record of the exchange to the
-// observers, and returns the outcome.
+// Begin4 handles one DHCPv4 or BOOTP datagram. If the reply needs no commit, Begin4 sends it, hands the
+// record of the exchange to the observers, and returns the outcome. Otherwise it returns a Pending, whose
+// Finish does the same after the commit.
 //
-// Serve4 runs in the caller's goroutine and starts no other, holds no lock while it waits, and reads only the
-// server's clock, so that both the listener and the simulator can call it. It keeps no reference to
-// in.Payload.
-func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
+// Begin4 runs in the caller's goroutine and starts no other, holds no lock while it waits, and reads only the
+// server's clock, so that both the listener and the simulator can call it.
+func (s *Server) Begin4(ctx context.Context, in Datagram) (outcome.Outcome, Pending) {
 	b := s.buffers.Get().(*buffers4) // Not returned to the pool after a panic.
 	s.begin(&b.record, &in)
 	b.decision = dhcp4.Decision{}
@@ -28,11 +28,31 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 	b.onlyCopy = false
 	b.stopsProbing = false
 	b.err = wire4.ParseInto(&b.query, in.Payload)
-	if b.err == nil {
-		b.outcome, b.err = s.exchange4(ctx, b)
-		b.outcome = s.blameRecovery4(b, b.outcome)
-		s.observe4(b)
+	if b.err != nil {
+		return s.end4(b), nil
 	}
+	b.outcome, b.err = s.prepare4(ctx, b)
+	if s.suspend(&b.proposal) {
+		return 0, b
+	}
+	return s.finish4(ctx, b), nil
+}
+
+// Finish implements Pending.
+func (b *buffers4) Finish(ctx context.Context) outcome.Outcome { return b.server.finish4(ctx, b) }
+
+// finish4 runs the remaining steps for a parsed message, and hands its record to the observers.
+func (s *Server) finish4(ctx context.Context, b *buffers4) outcome.Outcome {
+	if b.prepared {
+		b.outcome, b.err = s.conclude4(ctx, b)
+	}
+	b.outcome = s.blameRecovery4(b, b.outcome)
+	s.observe4(b)
+	return s.end4(b)
+}
+
+// end4 reports and returns the outcome of an exchange. b must not be used afterwards.
+func (s *Server) end4(b *buffers4) outcome.Outcome {
 	s.report4(b)
 	o := b.outcome
 	s.buffers.Put(b)
@@ -57,8 +77,9 @@ type buffers4 struct {
 	noQuorumCopy *noquorum.Copy // in a dry run, the copy that has decided; nil for the node's state
 }
 
-// exchange4 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
-func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, error) {
+// prepare4 runs the steps from a parsed message to its proposal. It returns the outcome if the exchange ends
+// here, and otherwise marks b as prepared for conclude4. The error is only for logs and explanations.
+func (s *Server) prepare4(ctx context.Context, b *buffers4) (outcome.Outcome, error) {
 	query := &b.query
 	in := &b.in
 	decision := &b.decision
@@ -70,7 +91,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if o := s.inProgress.Enter(b.exchange); o != 0 {
 		return o, nil
 	}
-	defer s.inProgress.Leave(b.exchange)
+	defer s.leaveUnlessPrepared(&b.record)
 	if o := s.outdated(&b.record); o != 0 {
 		return o, nil
 	}
@@ -85,7 +106,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		return decision.Silence, nil
 	}
 	s.skipPing(b)
-	waiting, cancel := s.bounded(ctx, decision.Waits())
+	waiting, cancel := s.bounded(ctx, &b.record, b.turn.Waits() || decision.Probe.Addr.IsValid())
 	defer cancel()
 	if b.turn.Waits() {
 		if o := s.awaitTurn(waiting, &b.record, decision.Path); o != 0 {
@@ -106,11 +127,19 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if s.tooOld(in) { // It may have waited for other nodes, or for a probe.
 		return outcome.TooOld, nil
 	}
-	result, o, err := s.commit4(waiting, decision)
+	b.command = decision.Proposal.Command
+	b.prepared = true
+	return 0, nil
+}
+
+// conclude4 runs the steps from the result of the proposal, if there was one, to the reply.
+func (s *Server) conclude4(ctx context.Context, b *buffers4) (outcome.Outcome, error) {
+	defer s.inProgress.Leave(b.exchange)
+	result, o, err := s.settle4(b)
 	if err != nil {
 		return o, err
 	}
-	if s.tooOld(in) {
+	if s.tooOld(&b.in) {
 		return outcome.TooOld, nil
 	}
 	return s.reply4(ctx, b, result, o)
@@ -193,9 +222,10 @@ func (s *Server) limitStranger(b *buffers4) outcome.Outcome {
 	return outcome.RateLimited
 }
 
-// commit4 proposes the decision's command, if it has one. It returns the result and the outcome that a reply
-// will have. With an error, the exchange ends here in the returned outcome.
-func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result, outcome.Outcome, error) {
+// settle4 returns the result on which the reply is based, and the outcome that a reply will have. With an
+// error, the exchange ends here in the returned outcome.
+func (s *Server) settle4(b *buffers4) (storage.Result, outcome.Outcome, error) {
+	d := &b.decision
 	if d.Proposal.Command == nil {
 		if d.Answer.WithoutQuorum {
 			return d.Answer.Result, outcome.ServedAlone, nil
@@ -208,7 +238,7 @@ func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result
 		}
 		return d.Answer.Result, outcome.Renewed, nil
 	}
-	result, err := s.propose(ctx, d.Proposal.Command)
+	result, err := b.answer, b.failure
 	switch {
 	case err == nil:
 		client := exchange.Client{Key: d.Holder, Link: d.Path.Link}

@@ -20,18 +20,39 @@ const (
 	serverPort6 = 547
 )
 
-// Serve6 is Serve4 for DHCPv6. It answers no leasequery, probes no address, and does not handle relay agents
+// Begin6 is Begin4 for DHCPv6. It answers no leasequery, probes no address, and does not handle relay agents
 // that override the server identifier.
-func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
+func (s *Server) Begin6(ctx context.Context, in Datagram) (outcome.Outcome, Pending) {
 	b := s.buffers6.Get().(*buffers6) // Not returned to the pool after a panic.
 	s.begin(&b.record, &in)
 	b.decision = dhcp6.Decision{}
 	b.noPrefix = 0
-	if b.err = wire6.ParseInto(&b.query, in.Payload); b.err == nil {
-		b.outcome, b.err = s.exchange6(ctx, b)
-		b.outcome = s.blameRecovery6(b, b.outcome)
-		s.observe6(b)
+	b.err = wire6.ParseInto(&b.query, in.Payload)
+	if b.err != nil {
+		return s.end6(b), nil
 	}
+	b.outcome = s.prepare6(ctx, b)
+	if s.suspend(&b.proposal) {
+		return 0, b
+	}
+	return s.finish6(ctx, b), nil
+}
+
+// Finish implements Pending.
+func (b *buffers6) Finish(ctx context.Context) outcome.Outcome { return b.server.finish6(ctx, b) }
+
+// finish6 is finish4 for DHCPv6.
+func (s *Server) finish6(ctx context.Context, b *buffers6) outcome.Outcome {
+	if b.prepared {
+		b.outcome, b.err = s.conclude6(ctx, b)
+	}
+	b.outcome = s.blameRecovery6(b, b.outcome)
+	s.observe6(b)
+	return s.end6(b)
+}
+
+// end6 is end4 for DHCPv6.
+func (s *Server) end6(b *buffers6) outcome.Outcome {
 	s.report6(b)
 	o := b.outcome
 	s.buffers6.Put(b)
@@ -48,45 +69,56 @@ type buffers6 struct {
 	noPrefix outcome.Outcome // as in dhcp6.ReplyResult
 }
 
-// exchange6 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
-func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, error) {
-	query, in, decision := &b.query, &b.in, &b.decision
+// prepare6 is prepare4 for DHCPv6.
+func (s *Server) prepare6(ctx context.Context, b *buffers6) outcome.Outcome {
+	query := &b.query
+	in := &b.in
+	decision := &b.decision
 	b.exchange = exchangeOf6(s.cluster, query)
 	if o := s.inProgress.Enter(b.exchange); o != 0 {
-		return o, nil
+		return o
 	}
-	defer s.inProgress.Leave(b.exchange)
+	defer s.leaveUnlessPrepared(&b.record)
 	if o := s.outdated(&b.record); o != 0 {
-		return o, nil
+		return o
 	}
 	s.decide6(b, false, false)
 	s.takeTurn(&b.record, decision.Turn, decision.Path, decision.Private, decision.Silence)
 	if decision.Silence != 0 {
-		return decision.Silence, nil
+		return decision.Silence
 	}
-	waiting, cancel := s.bounded(ctx, decision.Waits())
+	waiting, cancel := s.bounded(ctx, &b.record, b.turn.Waits())
 	defer cancel()
 	if b.turn.Waits() {
 		if o := s.awaitTurn(waiting, &b.record, decision.Path); o != 0 {
-			return o, nil
+			return o
 		}
-		if s.decide6(b, true, false); decision.Silence != 0 {
-			return decision.Silence, nil
+		s.decide6(b, true, false)
+		if decision.Silence != 0 {
+			return decision.Silence
 		}
 	}
 	if o := s.limitStranger6(b); o != 0 {
-		return o, nil
+		return o
 	}
 	s.speakLast(ctx, decision.Last, in)
 	if s.tooOld(in) {
-		return outcome.TooOld, nil
+		return outcome.TooOld
 	}
 	s.watchClones6(decision, query, in)
-	result, o, err := s.commit6(waiting, b)
+	b.command = decision.Command
+	b.prepared = true
+	return 0
+}
+
+// conclude6 is conclude4 for DHCPv6.
+func (s *Server) conclude6(ctx context.Context, b *buffers6) (outcome.Outcome, error) {
+	defer s.inProgress.Leave(b.exchange)
+	result, o, err := s.settle6(b)
 	if err != nil {
 		return o, err
 	}
-	if s.tooOld(in) {
+	if s.tooOld(&b.in) {
 		return outcome.TooOld, nil
 	}
 	return s.reply6(ctx, b, result, o)
@@ -151,9 +183,9 @@ func (s *Server) hold6(d *dhcp6.Decision, now time.Time) bool {
 	return true
 }
 
-// commit6 proposes the decision's command, if it has one, and returns the cluster's result or nil. With an
-// error, the exchange ends here in the returned outcome. Otherwise a non-zero outcome overrides the reply's.
-func (s *Server) commit6(ctx context.Context, b *buffers6) (*storage.Result, outcome.Outcome, error) {
+// settle6 returns the cluster's result, or nil if the reply is not based on a commit. With an error, the
+// exchange ends here in the returned outcome. Otherwise a non-zero outcome overrides the reply's.
+func (s *Server) settle6(b *buffers6) (*storage.Result, outcome.Outcome, error) {
 	d := &b.decision
 	if d.Command == nil {
 		for i := range d.IAs {
@@ -163,14 +195,13 @@ func (s *Server) commit6(ctx context.Context, b *buffers6) (*storage.Result, out
 		}
 		return nil, 0, nil
 	}
-	result, err := s.propose(ctx, d.Command)
-	if err != nil {
+	if err := b.failure; err != nil {
 		if d.WithoutCluster() {
 			return nil, outcome.RenewedWithoutQuorum, nil
 		}
 		return nil, outcomeOfError(err), err // No commit, no answer. The client retransmits.
 	}
-	b.result = result
+	b.result = b.answer
 	now := s.clock.Now()
 	for i := range d.IAs {
 		a := &d.IAs[i]

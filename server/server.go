@@ -25,7 +25,7 @@ import (
 )
 
 // Datagram is one UDP payload that a listener received. Payload is only valid during the call it is passed
-// to.
+// to, or until the Pending of that call is finished.
 type Datagram struct {
 	Payload []byte
 	Ingress dhcp.Ingress
@@ -103,12 +103,12 @@ type Clock interface {
 	Wait(ctx context.Context, d time.Duration, done <-chan struct{})
 }
 
-// Turns schedules exchanges on the processor. An exchange calls Rest before it waits for the Raft log or for
-// other nodes, so that other exchanges can run. Rest does not block. Each Rest is followed by Resume, which
-// blocks until the exchange may run again. committed is true if the exchange has the result of its proposal.
+// Turns schedules exchanges on the processor. An exchange calls Rest before it waits for other nodes or for a
+// probe, so that other exchanges can run. Rest does not block. Each Rest is followed by Resume, which blocks
+// until the exchange may run again.
 type Turns interface {
 	Rest()
-	Resume(committed bool)
+	Resume()
 }
 
 // Sender4 transmits DHCPv4 replies.
@@ -279,8 +279,8 @@ func New(o Options) *Server {
 // noTurns implements Turns for callers that serve one message at a time.
 type noTurns struct{}
 
-func (noTurns) Rest()       {}
-func (noTurns) Resume(bool) {}
+func (noTurns) Rest()   {}
+func (noTurns) Resume() {}
 
 // HandledBy records that the node from has answered x. offered is valid if the answer was an OFFER.
 func (s *Server) HandledBy(from storage.NodeID, x dhcp.Exchange, offered netip.Addr) {

@@ -87,9 +87,10 @@ func (s *Server) takeTurn(r *record, v turn.Verdict, p dhcp.Path, private bool,
 	}
 }
 
-// bounded returns the context for the waits of an exchange. Only waiting has a timeout: if the cluster does
-// not respond, the remaining booking can still be sent.
-func (s *Server) bounded(ctx context.Context, waits bool) (context.Context, context.CancelFunc) {
+// bounded starts the budget of an exchange, and returns the context for its waits before the commit. Only
+// waiting has a timeout: if the cluster does not respond, the remaining booking can still be sent.
+func (s *Server) bounded(ctx context.Context, r *record, waits bool) (context.Context, context.CancelFunc) {
+	r.deadline = s.clock.Now().Add(budget)
 	if !waits { // Such an exchange avoids the timer and its shared lock.
 		return ctx, func() {}
 	}
@@ -117,7 +118,7 @@ func (s *Server) awaitTurn(ctx context.Context, r *record, p dhcp.Path) outcome.
 		s.notifier.Ask(r.exchange, ask)
 	}
 	s.turns.Rest()
-	defer s.turns.Resume(false)
+	defer s.turns.Resume()
 	if !s.peers.Await(ctx, r.exchange, r.in.Heard, p, r.turn.Ahead, r.in.stoodBy) {
 		return 0
 	}
@@ -134,22 +135,12 @@ func (s *Server) speakLast(ctx context.Context, last bool, in *Datagram) {
 		return
 	}
 	s.turns.Rest()
-	defer s.turns.Resume(false)
+	defer s.turns.Resume()
 	s.clock.Wait(ctx, min(turn.Last, max(0, turn.Last-s.clock.Now().Sub(in.Heard))), nil)
 }
 
 // cannotBoot reports whether firmware should get its answer, and so its boot server, from another node.
 func (s *Server) cannotBoot() bool { return s.boot != nil && s.boot.Broken() }
-
-// propose submits c to the cluster, and lets other exchanges run while it waits.
-func (s *Server) propose(ctx context.Context, c storage.Command) (storage.Result, error) {
-	s.turns.Rest()
-	defer s.turns.Resume(true)
-	began := s.clock.Now()
-	s.backlog.Enter(began)
-	defer s.backlog.Leave(began)
-	return s.proposer.Propose(ctx, c)
-}
 
 // outcomeOfError returns the outcome of a proposal that came back without a result.
 func outcomeOfError(err error) outcome.Outcome {

@@ -125,11 +125,6 @@ type Sender struct {
 // noAnswer returns the decision to end the exchange without an answer.
 func noAnswer(o outcome.Outcome) Decision { return Decision{Silence: o} }
 
-// Waits reports whether the reply must wait for other nodes, for a probe, or for the cluster.
-func (d *Decision) Waits() bool {
-	return len(d.Ahead) > 0 || d.Turn.Waits() || d.Probe.Addr.IsValid() || d.Proposal.Command != nil
-}
-
 // WithoutRapidCommit turns a rapid commit back into an ordinary OFFER.
 func (d *Decision) WithoutRapidCommit() {
 	d.Proposal = Proposal{Command: d.Proposal.offer}

@@ -141,9 +141,6 @@ func (d *Decision) propose() {
 	}
 }
 
-// Waits reports whether the reply must wait for other nodes or for the cluster.
-func (d *Decision) Waits() bool { return len(d.Ahead) > 0 || d.Turn.Waits() || d.Command != nil }
-
 // Link returns the client's link; nil if it is not known.
 func (s *Sender) Link() *config.Link { return s.link }
 

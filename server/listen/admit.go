@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"port67/internal/ratelog"
+	"port67/server"
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
+	"port67/storage"
 )
 
 // Limits of the queue.
@@ -66,8 +68,8 @@ type gate struct {
 	reserved    int // the slots of activeMax in which only renewals begin
 	running     int // exchanges in progress, including suspended ones
 	runningMax  int
-	committed   []chan struct{} // exchanges that wait for a slot after a commit, oldest first
-	resuming    []chan struct{} // other exchanges that wait for a slot
+	committed   []*packet       // exchanges that wait for a worker after a commit, oldest first
+	resuming    []chan struct{} // exchanges whose workers wait for a slot, oldest first
 	lastResumed bool            // the last slot went to an exchange in resuming
 	congested   func() bool     // Options.Congested; may be nil
 	queued      int
@@ -136,68 +138,48 @@ func (g *gate) enter(p *packet) (now bool, shed *packet) {
 	return false, shed
 }
 
-// next returns the next datagram for a worker that has finished an exchange. If it returns nil, the worker's
-// slot has been freed or passed to a resuming exchange.
+// next gives up the slot of an exchange that has ended. It returns the next datagram for that slot, or nil if
+// the slot has been freed or passed to a resuming exchange.
 func (g *gate) next() *packet {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p, handed := g.successor(true)
-	switch {
-	case p != nil:
-		return p
-	case !handed:
-		g.active--
-	}
 	g.running--
-	return nil
+	return g.successor()
 }
 
-// rest gives up the slot of an exchange that is about to wait. It returns a datagram for a new worker, or
-// nil.
+// rest is like next, for an exchange that is about to wait.
 func (g *gate) rest() *packet {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p, handed := g.successor(g.running < g.runningMax)
+	return g.successor()
+}
+
+// successor passes the caller's slot on. Committed exchanges come first, because they are nearly finished.
+// Resuming exchanges alternate with new ones, so that neither group starves.
+func (g *gate) successor() *packet {
+	if len(g.committed) > 0 {
+		p := g.committed[0]
+		g.committed[0] = nil
+		g.committed = g.committed[1:]
+		return p
+	}
+	begin := g.queued > 0 && g.running < g.runningMax && g.admits(g.mostUrgent(), g.active-1)
+	g.lastResumed = len(g.resuming) > 0 && !(g.lastResumed && begin)
 	switch {
-	case p != nil:
+	case g.lastResumed:
+		close(g.resuming[0])
+		g.resuming = g.resuming[1:]
+		return nil
+	case begin:
 		g.running++
-	case !handed:
-		g.active--
+		return g.pop()
 	}
-	return p
-}
-
-// successor passes the caller's slot on: it wakes a suspended exchange or, if begin is set, returns a queued
-// datagram. Committed exchanges come first, because they are nearly finished. Other resuming exchanges
-// alternate with new ones, so that neither group starves.
-func (g *gate) successor(begin bool) (p *packet, handed bool) {
-	if handOver(&g.committed) {
-		return nil, true
-	}
-	begin = begin && g.queued > 0 && g.admits(g.mostUrgent(), g.active-1)
-	if !(g.lastResumed && begin) && handOver(&g.resuming) {
-		g.lastResumed = true
-		return nil, true
-	}
-	g.lastResumed = false
-	if !begin {
-		return nil, false
-	}
-	return g.pop(), false
-}
-
-// handOver wakes the first waiter and reports whether there was one.
-func handOver(waiting *[]chan struct{}) bool {
-	if len(*waiting) == 0 {
-		return false
-	}
-	close((*waiting)[0])
-	*waiting = (*waiting)[1:]
-	return true
+	g.active--
+	return nil
 }
 
 // resume blocks until a suspended exchange gets a slot.
-func (g *gate) resume(committed bool) {
+func (g *gate) resume() {
 	g.mu.Lock()
 	if g.active < g.activeMax {
 		g.active++
@@ -205,13 +187,23 @@ func (g *gate) resume(committed bool) {
 		return
 	}
 	turn := make(chan struct{})
-	if committed {
-		g.committed = append(g.committed, turn)
-	} else {
-		g.resuming = append(g.resuming, turn)
-	}
+	g.resuming = append(g.resuming, turn)
 	g.mu.Unlock()
 	<-turn
+}
+
+// commit reports whether p, whose proposal has ended, gets a slot at once, and queues p otherwise. It may use
+// one slot more than new exchanges, so that it does not wait for them. The workers of these few slots then
+// finish the other exchanges of the log entry in a row.
+func (g *gate) commit(p *packet) (now bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.active < min(g.activeMax, g.activeMax-g.reserved+1) {
+		g.active++
+		return true
+	}
+	g.committed = append(g.committed, p)
+	return false
 }
 
 // pop removes and returns the next datagram to serve, or nil if the queue is empty. The highest urgency comes
@@ -299,40 +291,66 @@ func (l *Listener) Rest() {
 }
 
 // Resume implements server.Turns.
-func (l *Listener) Resume(committed bool) { l.gate.resume(committed) }
+func (l *Listener) Resume() { l.gate.resume() }
 
 // work serves p and then the queued datagrams. After that it waits in the worker pool, unless the pool is
 // full.
 func (l *Listener) work(ctx context.Context, p *packet) {
 	for called := make(chan *packet, 1); p != nil; p = l.pool.wait(called) {
-		for ; p != nil; p = l.gate.next() {
-			if l.exchange(ctx, p) {
-				l.reuse(p)
+		for p != nil {
+			if pending := l.exchange(ctx, p); pending != nil {
+				l.submit(ctx, p, pending)
+				p = l.gate.rest()
+			} else {
+				p = l.gate.next()
 			}
 		}
 	}
 }
 
-// exchange serves p. A panic loses only p: it is counted, and logged with the octets that caused it, at a
-// limited rate (safety.md §8). exchange returns false if p's buffer might still be in use.
-func (l *Listener) exchange(ctx context.Context, p *packet) (done bool) {
+// submit proposes the command of p. From then on, p belongs to the worker that gets it after the commit.
+func (l *Listener) submit(ctx context.Context, p *packet, pending server.Pending) {
+	p.pending = pending
+	l.workers.Add(1) // A listener that stops waits for the result.
+	c, within := pending.Proposal()
+	l.opt.Submit(c, within, func(r storage.Result, err error) {
+		defer l.workers.Done()
+		pending.Store(r, err)
+		if l.gate.commit(p) {
+			l.begin(ctx, p)
+		}
+	})
+}
+
+// exchange serves p until it has ended, or until it returns a Pending. A panic loses only p: it is counted,
+// and logged with the octets that caused it, at a limited rate (safety.md §8). The buffer of p is then not
+// reused, because it might still be in use.
+func (l *Listener) exchange(ctx context.Context, p *packet) (pending server.Pending) {
 	began := time.Now()
 	defer func() {
 		if cause := recover(); cause != nil {
-			done = false
 			l.panicked(cause, p, began)
 		}
 	}()
-	if p.urgency == discovers && l.gate.stale(p, began) {
+	var o outcome.Outcome
+	switch {
+	case p.pending != nil:
+		o = p.pending.Finish(ctx)
+		p.pending = nil
+	case p.urgency == discovers && l.gate.stale(p, began):
 		l.shed(p)
-		return true
+		l.reuse(p)
+		return nil
+	case p.kind.Family == dhcp.DHCPv6:
+		o, pending = l.opt.Serve6(ctx, p.in)
+	default:
+		o, pending = l.opt.Serve(ctx, p.in)
 	}
-	serve := l.opt.Serve
-	if p.kind.Family == dhcp.DHCPv6 {
-		serve = l.opt.Serve6
+	if pending == nil {
+		endExchange(p.shown, o)
+		l.reuse(p)
 	}
-	endExchange(p.shown, serve(ctx, p.in))
-	return true
+	return pending
 }
 
 // panicked counts and logs a panic that occurred while p was served.

@@ -85,15 +85,15 @@ func TestGate_ShedsTheOldestOfTheLeastUrgent(t *testing.T) {
 
 // comesBack resumes a suspended exchange, and returns once the exchange is waiting for a slot. The returned
 // channel is closed when the exchange gets a slot.
-func comesBack(g *gate, settled bool) <-chan struct{} {
+func comesBack(g *gate) <-chan struct{} {
 	waiting := func() int {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		return len(g.resuming) + len(g.committed)
+		return len(g.resuming)
 	}
 	before, on := waiting(), make(chan struct{})
 	go func() {
-		g.resume(settled)
+		g.resume()
 		close(on)
 	}()
 	for waiting() == before {
@@ -129,16 +129,16 @@ func TestGate_RestsAndResumes(t *testing.T) {
 	if p := g.rest(); p != nil { // Suspend the third: three are already in progress.
 		t.Fatalf("rest = %v, want nothing: as many go on as may", p)
 	}
-	g.resume(false) // The first resumes; none is active.
-	third, second := comesBack(&g, false), comesBack(&g, true)
-	if isClosed(second) || isClosed(third) {
+	g.resume() // The first resumes; none is active.
+	third := comesBack(&g)
+	second := message(1, false, 2)
+	if g.commit(second) || isClosed(third) {
 		t.Fatal("two compute at once")
 	}
-	if p := g.next(); p != nil { // The first ends, and the committed second resumes.
-		t.Fatalf("next = %v, want nothing: one comes back", p)
+	if p := g.next(); p != second { // The first ends, and the committed second is finished.
+		t.Fatalf("next = %v, want the committed exchange", p)
 	}
-	<-second
-	fourth := comesBack(&g, false)
+	fourth := comesBack(&g)
 	g.running++                  // Another suspended exchange, which will resume too.
 	if p := g.next(); p != nil { // The second ends, and the third resumes.
 		t.Fatalf("next = %v, want nothing: one comes back", p)
@@ -156,6 +156,32 @@ func TestGate_RestsAndResumes(t *testing.T) {
 	}
 	if p := g.next(); p != nil || g.active != 0 || g.running != 0 || g.queued != 0 {
 		t.Errorf("at the end next = %v, active %d, running %d, queued %d", p, g.active, g.running, g.queued)
+	}
+}
+
+// The exchanges of one log entry do not wait for a new exchange, but they share few workers.
+func TestGate_CommittedExchangesAreFinishedInARow(t *testing.T) {
+	g := gate{runningMax: 9, activeMax: 16, reserved: 15, running: 3}
+	g.enter(message(1, false, 0))
+	g.enter(message(1, false, 4))
+	for xid := byte(1); xid <= 3; xid++ {
+		if now := g.commit(message(3, false, xid)); now != (xid == 1) {
+			t.Fatalf("committed exchange %d gets a slot at once: %v", xid, now)
+		}
+	}
+	for _, want := range []byte{2, 3} {
+		if p := g.next(); p == nil || p.b[7] != want {
+			t.Fatalf("next = %v, want %d", p, want)
+		}
+	}
+	if p := g.next(); p != nil {
+		t.Fatalf("next = %v, want nothing: the further slot is not for new exchanges", p)
+	}
+	if p := g.next(); p == nil || p.b[7] != 4 {
+		t.Fatalf("next = %v, want 4", p)
+	}
+	if p := g.next(); p != nil || g.active != 0 || g.running != 0 {
+		t.Errorf("at the end next = %v, active %d, running %d", p, g.active, g.running)
 	}
 }
 
@@ -247,9 +273,9 @@ func TestGate_W_053_TheLongestFlowIsShed(t *testing.T) {
 func TestExchange_DropsDiscoversThatHaveWaitedTooLong(t *testing.T) {
 	var served []byte
 	told := newTally()
-	l := &Listener{opt: Options{Observer: told, Serve: func(_ context.Context, in server.Datagram) outcome.Outcome {
+	l := &Listener{opt: Options{Observer: told, Serve: func(_ context.Context, in server.Datagram) (outcome.Outcome, server.Pending) {
 		served = append(served, in.Payload[7])
-		return outcome.Offered
+		return outcome.Offered, nil
 	}}}
 	for xid, m := range []struct {
 		kind   byte
@@ -257,8 +283,8 @@ func TestExchange_DropsDiscoversThatHaveWaitedTooLong(t *testing.T) {
 	}{{1, 0}, {1, discoverMax + time.Second}, {1, staleMax + time.Second}, {3, staleMax + time.Second}} {
 		p := message(m.kind, false, byte(xid))
 		p.in.Heard = time.Now().Add(-m.waited)
-		if !l.exchange(t.Context(), p) {
-			t.Errorf("message %d: its memory cannot be used again", xid)
+		if l.exchange(t.Context(), p) != nil {
+			t.Errorf("message %d has not ended", xid)
 		}
 	}
 	if want := []byte{0, 1, 3}; !slices.Equal(served, want) {

@@ -25,6 +25,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/tap"
 	"port67/server/listen/routes"
+	"port67/storage"
 )
 
 const (
@@ -32,8 +33,7 @@ const (
 	// DHCPv6 counterpart (RFC 9915 §7.2).
 	serverPort  = 67
 	serverPort6 = 547
-	// exchangesDefault is the default limit of concurrent exchanges. An exchange that waits for the log costs
-	// a goroutine and a buffer, about 8 KiB.
+	// exchangesDefault is the default limit of concurrent exchanges. An exchange that waits costs about 8 KiB.
 	exchangesDefault = 4096
 	// activePerCPU is the limit of active exchanges per processor. It is high enough to keep the processor
 	// busy while an exchange waits for a lock or for the socket.
@@ -49,7 +49,8 @@ const (
 // rawRemedy is the remedy for a refused raw socket.
 const rawRemedy = "give port67d CAP_NET_RAW, as its systemd unit does"
 
-// Options configure where a Listener listens and how it passes messages on. Only Serve is required.
+// Options configure where a Listener listens and how it passes messages on. Serve is required, and so is
+// Submit if Serve can return a server.Pending.
 type Options struct {
 	// Interfaces names the interfaces on which clients are served. Empty means all interfaces, except the
 	// loopback, that are up and have an address of the client's protocol. Interfaces that appear later are
@@ -59,11 +60,14 @@ type Options struct {
 	// Port is the UDP port for requests; 0 means 67.
 	Port uint16
 	// Serve processes one datagram and sends its reply. It is called from many goroutines and may block; it
-	// calls Rest before it waits for the cluster, and Resume afterwards. The datagram's payload is
-	// overwritten after Serve returns.
-	Serve func(context.Context, server.Datagram) outcome.Outcome
+	// calls Rest before it waits for other nodes, and Resume afterwards. The datagram's payload is
+	// overwritten after the exchange has ended.
+	Serve server.Begin
 	// Serve6 is like Serve, for DHCPv6. nil disables DHCPv6.
-	Serve6 func(context.Context, server.Datagram) outcome.Outcome
+	Serve6 server.Begin
+	// Submit proposes the command of a server.Pending, and does not block. It calls store exactly once, at the
+	// latest shortly after the time within. store does not block either.
+	Submit func(c storage.Command, within time.Duration, store func(storage.Result, error))
 	// Wanted6 reports whether any DHCPv6 client could be answered. Run polls it every second, and keeps the
 	// IPv6 sockets closed while it returns false. nil means always.
 	Wanted6 func() bool
@@ -82,7 +86,7 @@ type Options struct {
 	// LinksOf returns the names of the interfaces on whose links an address lies, for subnets in which this
 	// node has no address. It may be nil.
 	LinksOf func(netip.Addr) []string
-	// ExchangesMax limits the concurrent calls of Serve, including suspended ones; 0 means 4096.
+	// ExchangesMax limits the exchanges in progress, including suspended ones; 0 means 4096.
 	ExchangesMax int
 	// RARP configures the RARP service. The zero value disables it.
 	RARP RARPOptions

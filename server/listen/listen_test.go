@@ -197,12 +197,12 @@ func TestListener_PanicCostsOneDatagram(t *testing.T) {
 	w.listener(Options{
 		Observer: count,
 		Log:      slog.New(slog.NewTextHandler(&log, nil)),
-		Serve: func(_ context.Context, d server.Datagram) outcome.Outcome {
+		Serve: func(_ context.Context, d server.Datagram) (outcome.Outcome, server.Pending) {
 			if d.Payload[7] == 1 {
 				panic("poison")
 			}
 			served <- d.Payload[7]
-			return 0
+			return 0, nil
 		},
 	})
 	w.send(w.raw, w.discover(1))
@@ -225,13 +225,13 @@ func TestListener_RunWaitsForExchanges(t *testing.T) {
 	entered, release := make(chan struct{}), make(chan struct{})
 	var l *Listener
 	var sent atomic.Bool
-	l, err := Open(Options{Serve: func(ctx context.Context, _ server.Datagram) outcome.Outcome {
+	l, err := Open(Options{Serve: func(ctx context.Context, _ server.Datagram) (outcome.Outcome, server.Pending) {
 		close(entered)
 		<-release
 		to := dhcp.Dest{Kind: dhcp.DestBroadcast, Port: 68, IfIndex: w.srv0}
 		err := l.Send4(ctx, make([]byte, 300), to)
 		sent.Store(err == nil)
-		return 0
+		return 0, nil
 	}})
 	w.must(err)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -259,7 +259,7 @@ func TestListener_AtMostExchangesMax(t *testing.T) {
 	done := make(chan struct{}, 8)
 	w.listener(Options{
 		ExchangesMax: 2,
-		Serve: func(context.Context, server.Datagram) outcome.Outcome {
+		Serve: func(context.Context, server.Datagram) (outcome.Outcome, server.Pending) {
 			mu.Lock()
 			running++
 			most = max(most, running)
@@ -269,7 +269,7 @@ func TestListener_AtMostExchangesMax(t *testing.T) {
 			running--
 			mu.Unlock()
 			done <- struct{}{}
-			return 0
+			return 0, nil
 		},
 	})
 	for i := range byte(5) {
@@ -319,9 +319,9 @@ func TestListener_OverflowIsTold(t *testing.T) {
 	count := newTally()
 	count.lost = make(chan uint32, 1024)
 	served := make(chan struct{}, 1024)
-	l, err := Open(Options{Observer: count, Serve: func(context.Context, server.Datagram) outcome.Outcome {
+	l, err := Open(Options{Observer: count, Serve: func(context.Context, server.Datagram) (outcome.Outcome, server.Pending) {
 		served <- struct{}{}
-		return outcome.Offered
+		return outcome.Offered, nil
 	}})
 	w.must(err)
 	w.must(setReadBuffer(l, 1))

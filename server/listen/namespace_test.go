@@ -278,9 +278,9 @@ func (w *world) listener(opt Options) (*Listener, <-chan heard) {
 	w.t.Helper()
 	calls := make(chan heard, 16)
 	if opt.Serve == nil {
-		opt.Serve = func(_ context.Context, d server.Datagram) outcome.Outcome {
+		opt.Serve = func(_ context.Context, d server.Datagram) (outcome.Outcome, server.Pending) {
 			calls <- heard{bytes.Clone(d.Payload), d}
-			return 0
+			return 0, nil
 		}
 	}
 	l, err := Open(opt)

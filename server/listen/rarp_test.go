@@ -53,7 +53,7 @@ func newStation(w *world, opt Options, serve func(context.Context, server.RARPFr
 		}
 	}
 	inside := false
-	opt.Serve = func(context.Context, server.Datagram) outcome.Outcome { return 0 }
+	opt.Serve = func(context.Context, server.Datagram) (outcome.Outcome, server.Pending) { return 0, nil }
 	opt.RARP = RARPOptions{
 		Every: 10 * time.Millisecond, Serve: serve,
 		// Wanted is called in the goroutine that opens the socket, which has to be in the server's namespace.

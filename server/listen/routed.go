@@ -263,7 +263,7 @@ func (l *Listener) awaitHop(ctx context.Context, hop routes.Hop) routes.State {
 	if ctx.Value(inExchange{}) != nil {
 		most = hopWait
 		l.Rest()
-		defer l.Resume(false)
+		defer l.Resume()
 	}
 	for waited := time.Duration(0); state == routes.Resolving && waited < most && ctx.Err() == nil; {
 		pause := waited + time.Millisecond

@@ -29,14 +29,14 @@ func (w *world) answering(names []string, change func(*Listener), to func(server
 ) (*Listener, <-chan error) {
 	var l *Listener
 	sent := make(chan error, 1024)
-	serve := func(ctx context.Context, d server.Datagram) outcome.Outcome {
+	serve := func(ctx context.Context, d server.Datagram) (outcome.Outcome, server.Pending) {
 		dest, send := d.Ingress.Back(to(d)), l.Send4
 		if dest.Addr.Is6() {
 			send = l.Send6
 		}
 		w.enter()
 		sent <- send(ctx, reply(300), dest)
-		return 0
+		return 0, nil
 	}
 	l, err := Open(Options{Interfaces: names, Serve: serve, Serve6: serve})
 	w.must(err)
@@ -396,9 +396,9 @@ func BenchmarkReply(b *testing.B) {
 			w := newWorld(b)
 			var l *Listener
 			payload, done := reply(300), make(chan error, 1)
-			serve := func(ctx context.Context, d server.Datagram) outcome.Outcome {
+			serve := func(ctx context.Context, d server.Datagram) (outcome.Outcome, server.Pending) {
 				done <- l.Send4(ctx, payload, d.Ingress.Back(toSender(d)))
-				return 0
+				return 0, nil
 			}
 			l, _ = w.listener(Options{Interfaces: []string{"srv0"}, Serve: serve})
 			frame := w.renewal(netip.MustParseAddr("10.67.0.100"), w.cliMAC)

@@ -283,12 +283,12 @@ func BenchmarkListener(b *testing.B) {
 			var l *Listener
 			payload := reply(300)
 			done := make(chan error, 1)
-			l, _ = w.listener(Options{Interfaces: interfaces, Serve: func(ctx context.Context, d server.Datagram) outcome.Outcome {
+			l, _ = w.listener(Options{Interfaces: interfaces, Serve: func(ctx context.Context, d server.Datagram) (outcome.Outcome, server.Pending) {
 				done <- l.Send4(ctx, payload, dhcp.Dest{
 					Kind: dhcp.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
 					Source: d.Ingress.Local, IfIndex: d.Ingress.IfIndex,
 				})
-				return 0
+				return 0, nil
 			}})
 			frame := w.discover(1)
 			for b.Loop() {

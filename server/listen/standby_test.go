@@ -56,9 +56,9 @@ func TestSweep_ServesPendingDatagramsBeforeTheListenerStops(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		var served []byte
 		l := &Listener{pending: make(chan struct{}, 1), gate: gate{runningMax: 1, activeMax: 1}, opt: Options{
-			Standby: &fixedStandby{}, Serve: func(_ context.Context, in server.Datagram) outcome.Outcome {
+			Standby: &fixedStandby{}, Serve: func(_ context.Context, in server.Datagram) (outcome.Outcome, server.Pending) {
 				served = append(served, in.Payload[7])
-				return outcome.Acknowledged
+				return outcome.Acknowledged, nil
 			},
 		}}
 		l.standBy(message(3, false, 1))

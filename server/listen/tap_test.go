@@ -19,12 +19,12 @@ func TestTap_HeardAndSent(t *testing.T) {
 	c, err := messages.Capture(tap.Filter{})
 	w.must(err)
 	var l *Listener
-	l, err = Open(Options{Tap: messages, Serve: func(ctx context.Context, in server.Datagram) outcome.Outcome {
+	l, err = Open(Options{Tap: messages, Serve: func(ctx context.Context, in server.Datagram) (outcome.Outcome, server.Pending) {
 		w.must(l.Send4(ctx, reply(300), dhcp.Dest{
 			Kind: dhcp.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
 			Source: netip.MustParseAddr("10.67.0.3"), IfIndex: in.Ingress.IfIndex,
 		}))
-		return outcome.Offered
+		return outcome.Offered, nil
 	}})
 	w.must(err)
 	w.run(l)
@@ -56,7 +56,7 @@ func TestTap_NotServed(t *testing.T) {
 	w.must(err)
 	w.listener(Options{
 		Tap: messages, Admit: func(in server.Datagram) bool { return in.Payload[7] != 1 },
-		Serve:    func(context.Context, server.Datagram) outcome.Outcome { panic("on purpose") },
+		Serve:    func(context.Context, server.Datagram) (outcome.Outcome, server.Pending) { panic("on purpose") },
 		Observer: newTally(),
 	})
 	for xid, want := range map[byte]string{1: "rate_limited", 2: "panicked"} {

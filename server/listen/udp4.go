@@ -38,6 +38,7 @@ type packet struct {
 	flow    uint16
 	shown   *tap.Message // nil unless the datagram is captured
 	b       []byte
+	pending server.Pending // from the proposal of the exchange until its end
 }
 
 func newPacket() *packet { return &packet{b: make([]byte, payloadMax)} }

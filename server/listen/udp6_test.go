@@ -54,11 +54,11 @@ func (w *world) socket6(name, addr string, port int) (conn *net.UDPConn, zone st
 func solicit6(xid byte) []byte { return []byte{1, 0, 0, xid, 0, 1, 0, 4, 0, 3, 0, 1} }
 
 // heard6 returns a function for Serve6, and a channel that receives its input.
-func heard6() (func(context.Context, server.Datagram) outcome.Outcome, <-chan heard) {
+func heard6() (func(context.Context, server.Datagram) (outcome.Outcome, server.Pending), <-chan heard) {
 	calls := make(chan heard, 64)
-	return func(_ context.Context, d server.Datagram) outcome.Outcome {
+	return func(_ context.Context, d server.Datagram) (outcome.Outcome, server.Pending) {
 		calls <- heard{bytes.Clone(d.Payload), d}
-		return outcome.Offered
+		return outcome.Offered, nil
 	}, calls
 }
 

@@ -102,8 +102,8 @@ func TestSend_RoutesAreSelectedByTheVRF(t *testing.T) {
 		w.address("srv1", "2001:db8:66::2/64")
 		w.route("10.67.0.100/32", "10.66.0.1", 0)
 		w.route("2001:db8:67::c1/128", "2001:db8:66::1", 0)
-		l, _ := w.listener(Options{Interfaces: interfaces, Serve6: func(context.Context, server.Datagram) outcome.Outcome {
-			return 0
+		l, _ := w.listener(Options{Interfaces: interfaces, Serve6: func(context.Context, server.Datagram) (outcome.Outcome, server.Pending) {
+			return 0, nil
 		}})
 		for addr, send := range map[string]func(context.Context, []byte, dhcp.Dest) error{
 			"10.67.0.100": l.Send4, "2001:db8:67::c1": l.Send6,

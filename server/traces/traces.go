@@ -85,12 +85,9 @@ func (t *Tracer) Run(ctx context.Context) error {
 	return nil
 }
 
-// Serve is a function that serves a datagram.
-type Serve func(context.Context, server.Datagram) outcome.Outcome
-
-// Serve wraps serve with a span for each sampled datagram.
-func (t *Tracer) Serve(serve Serve) Serve {
-	return func(ctx context.Context, in server.Datagram) outcome.Outcome {
+// Serve wraps serve with a span for each sampled datagram, and one for the time that it waits for the log.
+func (t *Tracer) Serve(serve server.Begin) server.Begin {
+	return func(ctx context.Context, in server.Datagram) (outcome.Outcome, server.Pending) {
 		protocol, look, word := "dhcp4", wire4.Look, word4
 		if in.Ingress.Dst.Is6() {
 			protocol, look, word = "dhcp6", wire6.Look, word6
@@ -99,7 +96,6 @@ func (t *Tracer) Serve(serve Serve) Serve {
 		if !span.IsRecording() {
 			return serve(ctx, in)
 		}
-		defer span.End()
 		seen := look(in.Payload)
 		if seen.Kind.Type != 0 {
 			span.SetName(protocol + " " + word(seen.Kind.Type))
@@ -109,29 +105,43 @@ func (t *Tracer) Serve(serve Serve) Serve {
 			attribute.String("dhcp.giaddr", seen.Relay.String()),
 			attribute.String("network.interface.name", in.Ingress.Interface),
 		)
-		outcome := serve(ctx, in)
-		span.SetAttributes(attribute.String("dhcp.outcome", outcome.String()))
-		return outcome
+		o, p := serve(ctx, in)
+		if p == nil {
+			endExchange(span, o)
+			return o, nil
+		}
+		c, _ := p.Proposal()
+		_, committed := begin(ctx, t.tracer, "commit", attribute.String("port67.command", fmt.Sprintf("%T", c)))
+		return 0, pending{p, span, committed}
 	}
+}
+
+// endExchange ends the span of an exchange.
+func endExchange(span trace.Span, o outcome.Outcome) {
+	span.SetAttributes(attribute.String("dhcp.outcome", o.String()))
+	span.End()
+}
+
+// pending is a sampled exchange that waits for the log.
+type pending struct {
+	server.Pending
+	span      trace.Span
+	committed func(error) // ends the span of the commit
+}
+
+func (p pending) Store(r storage.Result, err error) {
+	p.committed(err)
+	p.Pending.Store(r, err)
+}
+
+func (p pending) Finish(ctx context.Context) outcome.Outcome {
+	o := p.Pending.Finish(trace.ContextWithSpan(ctx, p.span))
+	endExchange(p.span, o)
+	return o
 }
 
 func word4(kind uint8) string { return dhcp4.MessageType(kind).Word() }
 func word6(kind uint8) string { return dhcp6.MessageType(kind).Word() }
-
-// Proposer wraps p with a span for the time that an exchange waits for the log.
-func (t *Tracer) Proposer(p server.Proposer) server.Proposer { return proposer{p, t.tracer} }
-
-type proposer struct {
-	server.Proposer
-	tracer trace.Tracer
-}
-
-func (p proposer) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
-	ctx, end := begin(ctx, p.tracer, "commit", attribute.String("port67.command", fmt.Sprintf("%T", c)))
-	r, err := p.Proposer.Propose(ctx, c)
-	end(err)
-	return r, err
-}
 
 // Senders sends the replies of both protocols.
 type Senders interface {

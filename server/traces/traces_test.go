@@ -2,12 +2,12 @@ package traces
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
 	"sync"
 	"testing"
+	"time"
 
 	collector "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	tracev1 "go.opentelemetry.io/proto/otlp/trace/v1"
@@ -40,12 +40,21 @@ func (s *sink) Export(_ context.Context, in *collector.ExportTraceServiceRequest
 	return &collector.ExportTraceServiceResponse{}, nil
 }
 
-// ports stubs the log and the network.
-type ports struct{ server.Proposer }
+// waiting is an exchange that sends a reply after its commit.
+type waiting struct{ sender Senders }
 
-func (ports) Propose(context.Context, storage.Command) (storage.Result, error) {
-	return storage.Result{}, storage.ErrNoLeader
+func (waiting) Proposal() (storage.Command, time.Duration) { return storage.Bind{}, time.Second }
+func (waiting) Store(storage.Result, error)                {}
+
+func (w waiting) Finish(ctx context.Context) outcome.Outcome {
+	if w.sender.Send4(ctx, nil, dhcp.Dest{}) != nil {
+		return outcome.SendFailed
+	}
+	return outcome.Acknowledged
 }
+
+// ports stubs the network.
+type ports struct{}
 
 func (ports) Send4(context.Context, []byte, dhcp.Dest) error { return nil }
 func (ports) Send6(context.Context, []byte, dhcp.Dest) error { return nil }
@@ -67,25 +76,23 @@ func TestTracer_AnExchangeWithItsParts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	serve := tracer.Serve(func(ctx context.Context, _ server.Datagram) outcome.Outcome {
-		if _, err := tracer.Proposer(ports{}).Propose(ctx, storage.Bind{}); !errors.Is(err, storage.ErrNoLeader) {
-			t.Errorf("Propose: %v", err)
-		}
-		if err := tracer.Sender(ports{}).Send4(ctx, nil, dhcp.Dest{}); err != nil {
-			t.Error(err)
-		}
-		return outcome.Acknowledged
+	serve := tracer.Serve(func(context.Context, server.Datagram) (outcome.Outcome, server.Pending) {
+		return 0, waiting{sender: tracer.Sender(ports{})}
 	})
 	discover := make([]byte, 240, 300)
 	discover[0], discover[1], discover[2] = 1, 1, 6
 	copy(discover[236:], "\x63\x82\x53\x63")
 	discover = append(discover, 53, 1, 1, 255)
-	if o := serve(t.Context(), server.Datagram{Payload: discover}); o != outcome.Acknowledged {
+	_, exchange := serve(t.Context(), server.Datagram{Payload: discover})
+	exchange.Store(storage.Result{}, storage.ErrNoLeader)
+	if o := exchange.Finish(t.Context()); o != outcome.Acknowledged {
 		t.Errorf("outcome %v", o)
 	}
 	solicit := server.Datagram{Payload: []byte{1, 0, 0, 1}, Ingress: dhcp.Ingress{Dst: netip.MustParseAddr("ff02::1:2")}}
-	nothing := func(context.Context, server.Datagram) outcome.Outcome { return outcome.Offered }
-	if o := tracer.Serve(nothing)(t.Context(), solicit); o != outcome.Offered {
+	nothing := func(context.Context, server.Datagram) (outcome.Outcome, server.Pending) {
+		return outcome.Offered, nil
+	}
+	if o, _ := tracer.Serve(nothing)(t.Context(), solicit); o != outcome.Offered {
 		t.Errorf("outcome %v", o)
 	}
 	ended, end := context.WithCancel(t.Context())

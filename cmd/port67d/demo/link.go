@@ -14,6 +14,7 @@ import (
 	"port67/server/dhcp4"
 	"port67/server/diag/tap"
 	"port67/server/listen"
+	"port67/storage"
 )
 
 const (
@@ -57,7 +58,7 @@ type exchange struct {
 
 // AttachLink returns a virtual link on which the node has the address own in a /24. It
 // passes the messages from Receive to node.Admit, node.Standby and node.Serve, and shows them to node.Tap. It
-// also needs node.Observer. deliver gets the replies, and must not keep payload.
+// also needs node.Observer and node.Submit. deliver gets the replies, and must not keep payload.
 func AttachLink(node listen.Options, own netip.Addr, deliver func(from netip.Addr, payload []byte)) *Link {
 	return &Link{
 		node: node, own: own, deliver: deliver, turn: make(chan struct{}, 1),
@@ -106,20 +107,38 @@ func (l *Link) Run(ctx context.Context) error {
 		case x := <-l.admitted:
 			begun := make(chan struct{}) // So exchanges that resume wait behind at most one new exchange.
 			exchanges.Go(func() error {
-				l.Resume(false)
+				l.Resume()
 				defer l.Rest()
 				close(begun)
-				serve := l.node.Serve
-				if x.in.Ingress.Dst.Is6() {
-					serve = l.node.Serve6
-				}
-				o := serve(ctx, x.in)
+				o := l.serve(ctx, x.in)
 				x.end(o.String(), o.Meaning())
 				return nil
 			})
 			<-begun
 		}
 	}
+}
+
+// serve runs a whole exchange. The caller has the turn.
+func (l *Link) serve(ctx context.Context, in server.Datagram) outcome.Outcome {
+	begin := l.node.Serve
+	if in.Ingress.Dst.Is6() {
+		begin = l.node.Serve6
+	}
+	o, pending := begin(ctx, in)
+	if pending == nil {
+		return o
+	}
+	stored := make(chan struct{})
+	c, within := pending.Proposal()
+	l.Rest()
+	l.node.Submit(c, within, func(r storage.Result, err error) {
+		pending.Store(r, err)
+		close(stored)
+	})
+	<-stored
+	l.Resume()
+	return pending.Finish(ctx)
 }
 
 // admit queues the received messages that this node has to serve, until ctx ends. As in listen.Listener, a
@@ -270,7 +289,7 @@ func (*Link) Changed() <-chan struct{} { return nil }
 func (l *Link) Rest() { <-l.turn }
 
 // Resume implements server.Turns.
-func (l *Link) Resume(bool) { l.turn <- struct{}{} }
+func (l *Link) Resume() { l.turn <- struct{}{} }
 
 // Behind returns false, because the virtual link costs no processor time worth saving.
 func (*Link) Behind() bool { return false }

@@ -28,7 +28,7 @@ func runWith(t *testing.T, choose func(last [2]byte) netip.Addr) (s *Site, stop 
 	}
 	link := s.Attach(0, listen.Options{
 		Tap: new(tap.Tap), Admit: func(server.Datagram) bool { return true },
-		Serve: func(ctx context.Context, in server.Datagram) outcome.Outcome {
+		Serve: func(ctx context.Context, in server.Datagram) (outcome.Outcome, server.Pending) {
 			const discover, offer, request, ack = 1, 2, 3, 5
 			var kind byte
 			for o := in.Payload[240:]; kind == 0; o = o[2+o[1]:] {
@@ -43,7 +43,7 @@ func runWith(t *testing.T, choose func(last [2]byte) netip.Addr) (s *Site, stop 
 				copy(b[16:], a.AsSlice())
 				_ = s.links[0].Load().Send4(ctx, b, dhcp.Dest{})
 			}
-			return outcome.Duplicate // Nothing reads the outcome.
+			return outcome.Duplicate, nil // Nothing reads the outcome.
 		},
 	})
 	ctx, cancel := context.WithCancel(t.Context())

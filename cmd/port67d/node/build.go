@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"port67/cluster"
 	"port67/cluster/leaselog"
@@ -169,8 +170,8 @@ func (n *Node) openCluster() (*cluster.Node, error) {
 
 // listen opens the sockets for clients.
 func (n *Node) listen(messages *tap.Tap) (err error) {
-	serve := n.whileServing(dhcp.DHCPv4, (*server.Server).Serve4)
-	serve6 := n.whileServing(dhcp.DHCPv6, (*server.Server).Serve6)
+	serve := n.whileServing(dhcp.DHCPv4, (*server.Server).Begin4)
+	serve6 := n.whileServing(dhcp.DHCPv6, (*server.Server).Begin6)
 	s := n.settings
 	if s.Traces != "" {
 		n.tracer, err = traces.New(context.Background(), traces.Options{
@@ -197,6 +198,9 @@ func (n *Node) listen(messages *tap.Tap) (err error) {
 		Tap:        messages,
 		Observer:   n.counts,
 
+		Submit: func(c storage.Command, within time.Duration, store func(storage.Result, error)) {
+			n.cluster.Submit(c, within, store)
+		},
 		Overhear:  func(r server.OverheardReply) { n.server.Overhear(r) },
 		Admit:     func(in server.Datagram) bool { return n.server.Admit(in) },
 		Arrived:   func(in server.Datagram) { n.server.Arrived(in) },
@@ -233,10 +237,8 @@ func (n *Node) linksOf(a netip.Addr) (names []string) {
 
 // newServer creates the DHCP server, which connects the client sockets with the cluster.
 func (n *Node) newServer() *server.Server {
-	proposer := server.Proposer(n.cluster)
 	sender := traces.Senders(n.listener)
 	if n.tracer != nil {
-		proposer = n.tracer.Proposer(proposer)
 		sender = n.tracer.Sender(sender)
 	}
 	return server.New(server.Options{
@@ -247,7 +249,7 @@ func (n *Node) newServer() *server.Server {
 		Observer: n.counts,
 
 		Reader:     n.cluster,
-		Proposer:   proposer,
+		Proposer:   n.cluster,
 		Timekeeper: n.cluster,
 		Changes:    changeFeed{n.cluster.Changes(), n.cluster},
 		Notifier:   &n.wires,
@@ -387,12 +389,12 @@ func (n *Node) close() {
 
 // whileServing wraps serve so that datagrams are dropped and counted while this node must not serve clients.
 func (n *Node) whileServing(protocol dhcp.Family,
-	serve func(*server.Server, context.Context, server.Datagram) outcome.Outcome,
-) traces.Serve {
-	return func(ctx context.Context, in server.Datagram) outcome.Outcome {
+	serve func(*server.Server, context.Context, server.Datagram) (outcome.Outcome, server.Pending),
+) server.Begin {
+	return func(ctx context.Context, in server.Datagram) (outcome.Outcome, server.Pending) {
 		if !n.cluster.Serving() {
 			n.counts.Ended(dhcp.Kind{Family: protocol}, outcome.OutOfTouch, 0)
-			return outcome.OutOfTouch
+			return outcome.OutOfTouch, nil
 		}
 		return serve(n.server, ctx, in)
 	}

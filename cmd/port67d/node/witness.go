@@ -25,7 +25,7 @@ func (noClients) Probe(context.Context, []dhcp4.Probe) ([]server.ProbeAnswer, er
 func (noClients) Run(ctx context.Context) error                { <-ctx.Done(); return nil }
 func (noClients) Rest()                                        {}
 func (noClients) Behind() bool                                 { return false }
-func (noClients) Resume(bool)                                  {}
+func (noClients) Resume()                                      {}
 func (noClients) Close()                                       {}
 func (noClients) Served() []dhcp.Ingress                       { return nil }
 func (noClients) Unserved() map[string]string                  { return nil }
