@@ -248,12 +248,14 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 // Each entry costs every node a sync and some processor time, whatever it contains. When many clients are
 // waiting, fewer and larger entries serve them sooner, so entries start entryEvery apart. The size of the
 // last entry indicates how many clients are waiting: below crowd commands, the interval is proportionally
-// shorter. While messages wait for the processor, an earlier entry would only take the processor from them,
-// so entries start up to entryEveryBehind apart.
+// shorter. While messages wait for the processor of any node, a small entry would only take that processor
+// from them. An entry then waits for crowdBehind commands, but at most for entryEveryBehind. It does not wait
+// for more commands, because a relay agent may drop a larger burst of ACKs.
 const (
 	entryEvery       = 2 * time.Millisecond
-	entryEveryBehind = 8 * time.Millisecond
+	entryEveryBehind = 24 * time.Millisecond
 	crowd            = 16
+	crowdBehind      = 128
 )
 
 // waitNextEntry waits until the next entry may start. The previous entry started at last, and contained the
@@ -263,8 +265,10 @@ func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands 
 	if pause > 0 {
 		wallclock.Sleep(ctx, pause)
 	}
-	for pr.behind != nil && pr.behind() && time.Since(last) < entryEveryBehind && ctx.Err() == nil {
-		wallclock.Sleep(ctx, entryEvery)
+	for pr.behind != nil && pr.behind() && len(pr.queue) < crowdBehind && time.Since(last) < entryEveryBehind {
+		if !wallclock.Sleep(ctx, 2*entryEvery) {
+			return
+		}
 	}
 }
 

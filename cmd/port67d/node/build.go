@@ -162,7 +162,7 @@ func (n *Node) openCluster() (*cluster.Node, error) {
 		Report:       n.report,
 	}
 	options = n.wires.Callbacks(options)
-	options.Behind = func() bool { return n.listener.Behind() }
+	options.Behind = func() bool { return n.listener.Behind() || n.server.Queues() }
 	options.Detached = func() bool { return len(n.listener.Attached()) == 0 }
 	options = n.host.Cluster(options)
 	return cluster.Open(options)

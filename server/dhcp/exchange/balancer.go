@@ -122,6 +122,13 @@ func (b *Balancer) recent(at, now time.Time) bool {
 	return now.Sub(at).Abs() < reportIntervals*b.interval
 }
 
+// Queues reports whether messages have lately waited for the processor of this node or of another node.
+func (b *Balancer) Queues(now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.recent(b.start, now) && max(b.own.Delay, b.followersDelay(now)) >= busyDelay
+}
+
 // Load returns this node's report for the other nodes.
 func (b *Balancer) Load() Load {
 	b.mu.Lock()
