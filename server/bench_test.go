@@ -282,9 +282,9 @@ func BenchmarkStage6(b *testing.B) {
 			parts[1].Addr = netip.AddrFrom16(prefix)
 			s.alone.Apply(storage.Batch{Commands: []storage.Command{parts[0], parts[1]}})
 		}},
-		{"reply", func() { dhcp6.MakeReply(decision, nil) }},
+		{"reply", func() { dhcp6.MakeReply(decision, nil, &b6.room) }},
 		{"encode", func() {
-			m := dhcp6.MakeReply(decision, nil)
+			m := dhcp6.MakeReply(decision, nil, &b6.room)
 			b6.payload = wire6.Encode(&m.Message, b6.payload[:0])
 		}},
 	})

@@ -155,7 +155,7 @@ func (s *Server) Explain6(ctx context.Context, in Datagram) *explain.OfIPv6 {
 		if x.Command == nil {
 			result = nil
 		}
-		x.Reply = dhcp6.MakeReply(&x.Decision, result).Message
+		x.Reply = dhcp6.MakeReply(&x.Decision, result, &b.room).Message
 	}
 	s.reader.Read(func(v storage.View) { x.Look(v, dhcp6.Machine(&x.Query)) })
 	return x

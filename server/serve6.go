@@ -65,6 +65,7 @@ type buffers6 struct {
 	query    dhcp6.Query
 	self     dhcp6.NodeFacts
 	decision dhcp6.Decision
+	room     dhcp6.Scratch
 	payload  []byte          // of the reply
 	noPrefix outcome.Outcome // as in dhcp6.ReplyResult
 }
@@ -144,7 +145,7 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	self := &b.self
 	*self = dhcp6.NodeFacts{
 		Node: s.self, Exchange: b.exchange, InTouch: s.time.InTouch(), Leader: s.time.Leader(),
-		Waited: waited, CannotBoot: s.cannotBoot(), Peers: s.peers, OfferOnly: offerOnly,
+		Waited: waited, CannotBoot: s.cannotBoot(), Peers: s.peers, OfferOnly: offerOnly, Room: &b.room,
 	}
 	if !self.InTouch {
 		self.Peers = s.peersWithoutQuorum(&b.record, waited)
@@ -206,13 +207,14 @@ func (s *Server) settle6(b *buffers6) (*storage.Result, outcome.Outcome, error) 
 	for i := range d.IAs {
 		a := &d.IAs[i]
 		client := exchange.Client{Key: a.Key, Link: d.Path.Link}
-		for _, r := range a.PartOf(&b.result) {
-			switch {
+		parts := a.PartOf(&b.result)
+		for j := range parts {
+			switch r := &parts[j]; {
 			case r.Refusal != storage.Granted || !r.Lease.Addr.IsValid():
 			case d.Reply == dhcp6.Advertise:
 				s.offers.Hold(client, d.Offer(&r.Lease), true, now)
 			default:
-				s.offers.Settle(client, &r, now)
+				s.offers.Settle(client, r, now)
 			}
 		}
 	}
@@ -223,7 +225,7 @@ func (s *Server) settle6(b *buffers6) (*storage.Result, outcome.Outcome, error) 
 // outcome if it is already known, otherwise 0.
 func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result, o outcome.Outcome,
 ) (outcome.Outcome, error) {
-	m := dhcp6.MakeReply(&b.decision, result)
+	m := dhcp6.MakeReply(&b.decision, result, &b.room)
 	o = cmp.Or(o, m.Outcome)
 	if m.Type != 0 {
 		b.payload = wire6.Encode(&m.Message, b.payload[:0])

@@ -33,6 +33,8 @@ type NodeFacts struct {
 	Offers    dhcp.Offers
 	Peers     dhcp.Peers
 	Classes   Classes
+	// Room is the memory for the Decision. If it is nil, Decide allocates the memory.
+	Room *Scratch
 }
 
 // Classes evaluates class tests for Decide.
@@ -49,7 +51,11 @@ type Classes interface {
 // Each IA of the message is answered separately. DHCPv6 has no NAK: a client that cannot have the addresses
 // that it names gets others, and lifetimes of 0 for those it cannot keep.
 func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *NodeFacts) Decision {
-	c := chooser{view: view, self: self, Sender: Sender{
+	room := self.Room
+	if room == nil {
+		room = new(Scratch)
+	}
+	c := chooser{view: view, self: self, room: room, Sender: Sender{
 		Config: view.Config(), query: q, ingress: in, revision: view.Revision(),
 		Private: private(q, in),
 	}}
@@ -84,6 +90,7 @@ type chooser struct {
 	Sender
 	view storage.View
 	self *NodeFacts
+	room *Scratch
 	// keepsName is set if a renewal does not go through the log for the change of name that it requests.
 	keepsName bool
 }
@@ -193,10 +200,18 @@ func (c *chooser) classify() {
 	if known {
 		c.Classes[0] = config.Known
 	}
+	if c.Config.ReservesClasses() {
+		r, _ = c.reservation()
+	}
+	c.reserves = r
+	c.classified = true
 }
 
 // reservation returns the client's reservation on its link.
 func (s *Sender) reservation() (*config.CompiledReservation, bool) {
+	if s.classified {
+		return s.reserves, s.reserves != nil
+	}
 	if s.link == nil {
 		return nil, false
 	}

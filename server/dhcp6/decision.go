@@ -58,6 +58,7 @@ type Answer struct {
 	Hold, Firm bool
 
 	ia       *IA
+	whole    [1]storage.Result // memory for PartOf
 	named    []Lease           // the IA's leases that are answered individually
 	commands []storage.Command // the IA's part of the Command
 	from     int               // index of its first command in the Command
@@ -94,6 +95,9 @@ type Sender struct {
 	dnsName   *names.PendingName // the DNS name to report in option 39
 	serverID  []byte             // the server's DUID in the reply
 	revision  uint64             // of Config
+
+	classified bool                        // Classes and reserves are final
+	reserves   *config.CompiledReservation // the client's reservation on its link, or nil
 }
 
 // noAnswer returns the decision to end the exchange without an answer.
@@ -113,7 +117,10 @@ func (a *Answer) PartOf(r *storage.Result) []storage.Result {
 	switch {
 	case r == nil || len(a.commands) == 0:
 		return a.Results
-	case r.Parts == nil: // One command, or a Batch that was refused as a whole.
+	case r.Parts == nil && len(a.commands) == 1:
+		a.whole[0] = *r
+		return a.whole[:]
+	case r.Parts == nil: // A Batch that was refused as a whole.
 		return slices.Repeat([]storage.Result{*r}, len(a.commands))
 	}
 	return r.Parts[a.from : a.from+len(a.commands)]

@@ -114,11 +114,11 @@ func lists(list []byte, code uint16) bool {
 
 // ReplyRelays returns the envelopes for the reply. Each relay agent gets back its own fields, its interface
 // ID and source port options, and the options that it asks to have echoed (V6-090 … V6-094).
-func (q *Query) ReplyRelays() []ReplyRelay {
+func (q *Query) ReplyRelays(room *Scratch) []ReplyRelay {
 	if len(q.Relays) == 0 {
 		return nil
 	}
-	out := make([]ReplyRelay, len(q.Relays))
+	out := zeroed(&room.relays, len(q.Relays))
 	for i := range q.Relays {
 		r := &q.Relays[i]
 		out[i] = ReplyRelay{Hops: r.Hops, Link: r.Link, Peer: r.Peer}

@@ -9,7 +9,7 @@ import (
 // V6-090 … V6-094: each relay agent gets back its own options, and the options that it asks for.
 func TestQuery_ReplyRelays(t *testing.T) {
 	var q Query
-	if q.ReplyRelays() != nil {
+	if q.ReplyRelays(new(Scratch)) != nil {
 		t.Error("a message that came through no relay agent goes back through one")
 	}
 	link, peer := netip.MustParseAddr("2001:db8:67::1"), netip.MustParseAddr("fe80::9")
@@ -21,7 +21,7 @@ func TestQuery_ReplyRelays(t *testing.T) {
 	q.AddRelayOption(Option{optRelayPort, []byte{2, 35}})
 	q.AddRelayOption(Option{38, []byte("subscriber")})
 	q.AddRelayOption(Option{optERO, []byte{0, 37, 0, 99}})
-	got := q.ReplyRelays()
+	got := q.ReplyRelays(new(Scratch))
 	if len(got) != 2 || got[0].Hops != 1 || got[0].Peer != link || got[1].Link != link || got[1].Peer != peer {
 		t.Fatalf("V6-090: the way back is %+v", got)
 	}

@@ -34,11 +34,11 @@ type ReplyResult struct {
 
 // MakeReply builds the message for the client from a decision and the cluster's result. r is the committed
 // Result of the Command, or nil if the cluster was not asked. The Message has type 0 if nothing is to be
-// sent.
-func MakeReply(d *Decision, r *storage.Result) ReplyResult {
+// sent. It is valid until room is used for another reply.
+func MakeReply(d *Decision, r *storage.Result, room *Scratch) ReplyResult {
 	out := ReplyResult{Message: Message{
 		Type: d.Reply, XID: d.query.XID, ClientID: d.query.ClientID, ServerID: d.serverID,
-		Relays: d.query.ReplyRelays(),
+		Relays: d.query.ReplyRelays(room),
 	}}
 	settings := d.settings(netip.Addr{})
 	switch d.query.Type {
@@ -56,7 +56,7 @@ func MakeReply(d *Decision, r *storage.Result) ReplyResult {
 		d.left(&out, r)
 		return out
 	default:
-		if a := d.leases(&out, r); a.IsValid() {
+		if a := d.leases(&out, r, room); a.IsValid() {
 			settings = d.settings(a)
 		}
 		if out.Type == 0 {
@@ -69,12 +69,12 @@ func MakeReply(d *Decision, r *storage.Result) ReplyResult {
 }
 
 // leases fills in the IAs, and returns the first address or prefix that the client gets.
-func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr) {
+func (d *Decision) leases(out *ReplyResult, r *storage.Result, room *Scratch) (first netip.Addr) {
 	renews := d.query.Type == Renew || d.query.Type == Rebind
 	waits, served := false, 0
 	limited := false
-	out.IAs = make([]ReplyIA, 0, len(d.IAs))
-	leases := make([]Lease, len(d.IAs))
+	out.IAs = zeroed(&room.ias, len(d.IAs))[:0]
+	leases := zeroed(&room.leases, len(d.IAs))
 	for i := range d.IAs {
 		a := &d.IAs[i]
 		told := a.PartOf(r)

@@ -74,6 +74,12 @@ func (c *chooser) overridesHint(a *Answer, hinted uint8) (named Lease, found boo
 	return named, found
 }
 
+// newDecision returns a Decision with room for the Answers of all IAs, and one Result for each of them.
+func (c *chooser) newDecision(reply MessageType) (Decision, []storage.Result) {
+	n := len(c.query.IAs)
+	return Decision{Reply: reply, IAs: zeroed(&c.room.answers, n)[:0]}, zeroed(&c.room.results, n)
+}
+
 // solicit finds the address or prefix that a later REQUEST would get for each IA (V6-030). As in DHCPv4,
 // offers from this node's own share are held locally, and other offers go through the log.
 func (c *chooser) solicit() Decision {
@@ -85,8 +91,7 @@ func (c *chooser) solicit() Decision {
 		}
 		return noAnswer(outcome.OutOfTouch)
 	}
-	d := Decision{Reply: Advertise, IAs: make([]Answer, 0, len(c.query.IAs))}
-	results := make([]storage.Result, len(c.query.IAs))
+	d, results := c.newDecision(Advertise)
 	_, rapid := c.query.Option(optRapidCommit)
 	rapid = rapid && !c.self.OfferOnly
 	taken, own := c.self.Offers.Held(), c.view.BucketsOf(c.self.Node)
@@ -143,27 +148,29 @@ func (c *chooser) solicit() Decision {
 // booked answers a client that boots while this node is out of touch with the leader: each IA gets the rest
 // of its booking, and the reply leaves out the IAs that have none (HA-012). It is false if no IA has one.
 func (c *chooser) booked(reply MessageType) (d Decision, ok bool) {
-	d = Decision{Reply: reply, Booked: true}
+	d, results := c.newDecision(reply)
+	d.Booked = true
 	for i := range c.query.IAs {
 		a, wish, _ := c.answer(&c.query.IAs[i])
 		if reply == Advertise {
 			wish = netip.Addr{} // In a SOLICIT it is only a hint.
 		}
-		a.Results = c.restOfBooking(a.Key, wish)
+		results[i] = c.restOfBooking(a.Key, wish)
+		a.Results = results[i : i+1 : i+1]
 		ok = ok || a.Results[0].Refusal == storage.Granted
 		d.IAs = append(d.IAs, a)
 	}
 	return d, ok
 }
 
-// restOfBooking returns the single Result that an IA of a booting client can get without the log, for the
+// restOfBooking returns the Result that an IA of a booting client can get without the log, for the
 // address named or, if named is invalid, for any address.
-func (c *chooser) restOfBooking(k lease.Key, named netip.Addr) []storage.Result {
+func (c *chooser) restOfBooking(k lease.Key, named netip.Addr) storage.Result {
 	client := c.client(k)
 	if r, ok := c.view.RestOfBooking(&client, c.Path.Link, named, 0, c.self.Upper); ok && c.self.Anchored {
-		return []storage.Result{r}
+		return r
 	}
-	return []storage.Result{{Refusal: storage.HolderWaits}}
+	return storage.Result{Refusal: storage.HolderWaits}
 }
 
 // bindAtOnce turns the offers in d into a rapid commit (V6-031).
@@ -189,7 +196,7 @@ func (c *chooser) request() Decision {
 			return d
 		}
 	}
-	d := Decision{Reply: Reply, IAs: make([]Answer, 0, len(c.query.IAs))}
+	d, results := c.newDecision(Reply)
 	for i := range c.query.IAs {
 		a, wish, bits := c.answer(&c.query.IAs[i])
 		mode := storage.Rapid
@@ -197,7 +204,8 @@ func (c *chooser) request() Decision {
 			mode = storage.Selecting
 		}
 		a.commands = []storage.Command{c.bind(a.Key, wish, bits, mode)}
-		a.Results = c.restOfBooking(a.Key, wish)
+		results[i] = c.restOfBooking(a.Key, wish)
+		a.Results = results[i : i+1 : i+1]
 		held, offered := c.self.Offers.Of(a.Key, c.Path.Link)
 		d.Stranger = d.Stranger || !(offered && held.Addr == wish) && !c.holds(a.Key, wish)
 		d.IAs = append(d.IAs, a)

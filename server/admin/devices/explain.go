@@ -516,7 +516,8 @@ const limitTopic = "limit"
 
 // limitOf6 returns the text of that step, or "" if no limit refuses the client anything.
 func limitOf6(x *explain.OfIPv6) string {
-	prefix := x.Reply.Type != 0 && dhcp6.MakeReply(&x.Decision, &x.Result).NoPrefix == outcome.OverLimit
+	prefix := x.Reply.Type != 0 &&
+		dhcp6.MakeReply(&x.Decision, &x.Result, new(dhcp6.Scratch)).NoPrefix == outcome.OverLimit
 	if !prefix && x.Outcome != outcome.OverLimit {
 		return ""
 	}

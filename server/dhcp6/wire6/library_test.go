@@ -107,7 +107,7 @@ func TestEncode_IsWhatTheLibraryReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		reply := dhcp6.Message{
-			Type: dhcp6.Reply, XID: q.XID, ClientID: q.ClientID, ServerID: chance(dice, 18), Relays: q.ReplyRelays(),
+			Type: dhcp6.Reply, XID: q.XID, ClientID: q.ClientID, ServerID: chance(dice, 18), Relays: q.ReplyRelays(new(dhcp6.Scratch)),
 			Status: dhcp6.Status{Code: dhcp6.StatusCode(dice.IntN(3)), Text: "some text"},
 		}
 		for _, ia := range q.IAs {

@@ -217,7 +217,7 @@ func FuzzParse(f *testing.F) {
 		}
 		m := dhcp6.Message{
 			Type: q.Type, XID: q.XID, ClientID: q.ClientID, ServerID: q.ServerID, Options: q.Options,
-			Relays: q.ReplyRelays(),
+			Relays: q.ReplyRelays(new(dhcp6.Scratch)),
 		}
 		for _, ia := range q.IAs {
 			m.IAs = append(m.IAs, dhcp6.ReplyIA{Kind: ia.Kind, IAID: ia.IAID, Leases: ia.Leases})

@@ -86,6 +86,7 @@ type Table struct {
 	mu        sync.Mutex
 	seed      maphash.Seed
 	entries   map[uint64]slot // by the hash of the key, which keeps the map small
+	routers   bool            // an entry for a missing prefix has existed, which most sites never have
 	latest    *survey
 	confirmed map[Cause]confirmation // replaced, never modified
 }
@@ -155,6 +156,7 @@ func (t *Table) enter(o delivery.Origin, m *message) {
 	if s.keyed == nil {
 		s.keyed = t.vacate()
 		s.at = k
+		t.routers = t.routers || k.prefixes
 	}
 	s.add(m)
 	if !k.foreign && !s.isSuspect(s.last.time.Add(firstRepeat)) {
@@ -201,6 +203,9 @@ func (t *Table) removeRouter(o delivery.Origin, m *message) {
 	k := keyOf(o, m)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if !t.routers {
+		return
+	}
 	for _, k.Origin = range [...]delivery.Origin{o, {IPv6: true}} { // The second is that of renewals.
 		h := t.hash(k)
 		if e := t.entries[h].keyed; e != nil && e.last.final() {
