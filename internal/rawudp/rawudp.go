@@ -6,7 +6,9 @@
 package rawudp
 
 import (
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"net/netip"
 	"os"
 	"syscall"
@@ -53,6 +55,14 @@ func (n *socketName) addrPort() netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom16(n.addr6), port)
 }
 
+// zone returns the index of the interface of a link-local IPv6 address, and otherwise 0.
+func (n *socketName) zone() uint32 {
+	if n.family == unix.AF_INET {
+		return 0
+	}
+	return n.scope
+}
+
 // header returns the header of a message. part receives the description of payload.
 func header(name *socketName, part *unix.Iovec, payload, control []byte) unix.Msghdr {
 	part.Base = unsafe.SliceData(payload)
@@ -71,8 +81,12 @@ func header(name *socketName, part *unix.Iovec, payload, control []byte) unix.Ms
 // Send is sendmsg(2) on a non-blocking socket, for an IPv4 or IPv6 destination.
 func Send(fd int, payload, control []byte, to unix.Sockaddr) error {
 	name := nameOf(to)
+	return send(fd, payload, control, &name)
+}
+
+func send(fd int, payload, control []byte, to *socketName) error {
 	var part unix.Iovec
-	h := header(&name, &part, payload, control)
+	h := header(to, &part, payload, control)
 	_, _, errno := unix.RawSyscall(unix.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&h)), 0)
 	if errno != 0 {
 		return errno
@@ -90,14 +104,16 @@ func Unsent(fd int) int {
 // Datagram describes one datagram that a Receiver has read.
 type Datagram struct {
 	From      netip.AddrPort
+	Zone      uint32 // the index of the interface if From is link-local, otherwise 0
 	Size      int
 	Truncated bool
 	Control   []byte // valid until the next read
 }
 
-// Receiver reads up to BatchMax datagrams per call from a non-blocking socket.
+// Receiver reads datagrams from a non-blocking socket into up to BatchMax places.
 type Receiver struct {
 	Conn    syscall.RawConn
+	places  int                // the number of places in use
 	headers [BatchMax]struct { // struct mmsghdr
 		unix.Msghdr
 		size uint32
@@ -107,8 +123,9 @@ type Receiver struct {
 	controls [BatchMax][ControlMax]byte
 }
 
-// Prepare makes datagram i of the next read go into payload.
+// Prepare makes datagram i of the next read go into payload. A read uses all places up to the highest i.
 func (r *Receiver) Prepare(i int, payload []byte) {
+	r.places = max(r.places, i+1)
 	r.headers[i].Msghdr = header(&r.names[i], &r.parts[i], payload, r.controls[i][:])
 }
 
@@ -118,7 +135,7 @@ func (r *Receiver) Read() (int, error) {
 	var errno syscall.Errno
 	err := r.Conn.Read(func(fd uintptr) bool {
 		n, _, errno = unix.RawSyscall6(unix.SYS_RECVMMSG, fd,
-			uintptr(unsafe.Pointer(&r.headers)), BatchMax, 0, 0, 0)
+			uintptr(unsafe.Pointer(&r.headers)), uintptr(r.places), 0, 0, 0)
 		return errno != unix.EAGAIN
 	})
 	if err != nil {
@@ -135,8 +152,19 @@ func (r *Receiver) Datagram(i int) Datagram {
 	h := &r.headers[i]
 	return Datagram{
 		From:      r.names[i].addrPort(),
+		Zone:      r.names[i].zone(),
 		Size:      int(h.size),
 		Truncated: h.Flags&unix.MSG_TRUNC != 0,
 		Control:   r.controls[i][:h.Controllen],
 	}
+}
+
+// Reply sends payload to the sender of datagram i of the last read. It waits while the send buffer is full.
+func (r *Receiver) Reply(i int, payload []byte) error {
+	var sent error
+	err := r.Conn.Write(func(fd uintptr) bool {
+		sent = send(int(fd), payload, nil, &r.names[i])
+		return !errors.Is(sent, unix.EAGAIN)
+	})
+	return cmp.Or(err, sent)
 }

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"port67/internal/ratelog"
+	"port67/internal/rawudp"
 	"port67/internal/wallclock"
 )
 
@@ -184,28 +185,37 @@ func (s *sockets) close() {
 
 // datagrams answers UDP queries until the socket is closed. An outdated node adds them to waiting instead.
 func (l *Listener) datagrams(conn *net.UDPConn, waiting chan<- query) {
+	raw, _ := conn.SyscallConn() // It fails only for a nil connection.
+	r := rawudp.Receiver{Conn: raw}
 	b := make([]byte, messageMax)
 	for {
-		n, from, err := conn.ReadFromUDPAddrPort(b)
+		r.Prepare(0, b)
+		_, err := r.Read()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil {
 			continue // An earlier reply could not be delivered.
 		}
-		if l.opt.Outdated(b[:n]) {
-			l.postpone(waiting, b[:n], from)
+		d := r.Datagram(0)
+		message := b[:d.Size]
+		from := senderOf(d)
+		if l.opt.Outdated(message) {
+			l.postpone(waiting, message, from)
 			continue
 		}
-		l.answer(conn, b[:n], from)
+		if reply := l.opt.Answer(message, from.Addr()); reply != nil {
+			_ = r.Reply(0, reply) // The resolver retries if the reply is lost.
+		}
 	}
 }
 
-// answer sends the reply to a UDP query.
-func (l *Listener) answer(conn *net.UDPConn, message []byte, from netip.AddrPort) {
-	if reply := l.opt.Answer(message, from.Addr()); reply != nil {
-		_, _ = conn.WriteToUDPAddrPort(reply, from) // The resolver retries if the reply is lost.
+// senderOf returns the sender of d. A link-local address has its zone, which a late reply needs.
+func senderOf(d rawudp.Datagram) netip.AddrPort {
+	if d.Zone == 0 {
+		return d.From
 	}
+	return netip.AddrPortFrom(d.From.Addr().WithZone(fmt.Sprint(d.Zone)), d.From.Port())
 }
 
 // connections accepts and serves TCP connections until the socket is closed.

@@ -76,7 +76,9 @@ func (l *Listener) answerLate(ctx context.Context, conn *net.UDPConn, waiting <-
 			return
 		case q := <-waiting:
 			l.awaitCurrent(ctx, q)
-			l.answer(conn, q.message, q.from)
+			if reply := l.opt.Answer(q.message, q.from.Addr()); reply != nil {
+				_, _ = conn.WriteToUDPAddrPort(reply, q.from) // The resolver retries if the reply is lost.
+			}
 		}
 	}
 }
