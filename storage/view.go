@@ -35,6 +35,9 @@ func (v View) Config() *config.Compiled { return v.s.config }
 // whenever a name is added, changed or removed. A zone's serial number is the highest of its subnets.
 func (v View) Serial(subnet int) uint64 { return v.s.serials.Of(subnet) }
 
+// HighestSerial returns the highest serial number in a set, or 0 if the set is empty.
+func (v View) HighestSerial(set zone.SerialSet) uint64 { return v.s.serials.Highest(set) }
+
 // LastSerial returns the serial number of the last change to any name, or 0 if clients have no names.
 func (v View) LastSerial() uint64 { return v.s.serials.Last() }
 

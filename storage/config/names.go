@@ -8,6 +8,7 @@ import (
 
 	"port67/storage/lease"
 	"port67/storage/reservation"
+	"port67/storage/zone"
 )
 
 // DDNS holds the settings for the DNS names of clients.
@@ -44,6 +45,8 @@ type names struct {
 	reserved map[string][]*CompiledReservation // by the first label and the domain; all have an address
 	devices  map[lease.Key][]deviceName        // by hardware address, client identifier or DUID
 	called   map[string][]lease.Key            // the keys of devices, by the first label of their names
+	serials  map[string]zone.SerialSet         // of the subnets, by domain
+	named    zone.Subnets                      // the subnets that have a domain
 }
 
 // deviceName is the host name that a reservation gives to a device.
@@ -76,10 +79,16 @@ func (n *names) addDevice(r *Reservation, domain string) {
 
 // compileNames collects the domains of the subnets and the reserved names in them.
 func (c *Compiled) compileNames() {
+	c.names.serials = make(map[string]zone.SerialSet)
 	for i, s := range c.bySubnet {
 		s.Number = i
-		if d := s.Effective.NameDomain; d != "" && !slices.Contains(c.names.domains, d) {
+		d := s.Effective.NameDomain
+		if d != "" && !slices.Contains(c.names.domains, d) {
 			c.names.domains = append(c.names.domains, d)
+		}
+		if d != "" && !s.Delegates {
+			c.names.serials[d] = c.names.serials[d].With(i)
+			c.names.named.Add(i)
 		}
 	}
 	if len(c.names.domains) == 0 {
@@ -128,6 +137,18 @@ func (c *Compiled) NameDomains() []string { return c.names.domains }
 // AnsweredDomains returns the domains that the nodes serve themselves, in ascending order; external DNS
 // servers serve the others. The caller must not change the slice.
 func (c *Compiled) AnsweredDomains() []string { return c.names.answered }
+
+// SerialsOf returns the serial numbers of the subnets in a domain.
+func (c *Compiled) SerialsOf(domain string) zone.SerialSet { return c.names.serials[domain] }
+
+// SerialsAmong returns the serial numbers of the subnets in part that have a domain. part is a slice of
+// c.Subnets.
+func (c *Compiled) SerialsAmong(part []*CompiledSubnet) zone.SerialSet {
+	if len(part) == 0 {
+		return 0
+	}
+	return c.names.named.Serials(part[0].Number, part[len(part)-1].Number)
+}
 
 // ReservedName returns the reservations that have an address and the given name, which is their host name in
 // the domain of their subnet. No other client can get such a name. The caller must not change the slice.

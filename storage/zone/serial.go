@@ -1,6 +1,9 @@
 package zone
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // Serials are the serial numbers of the zones that the nodes serve themselves. They are replicated, so all
 // nodes report the same numbers. They increase whenever a name is added, changed or removed, so a secondary
@@ -59,6 +62,14 @@ func (s *Serials) raise() {
 // bits are sent, and they are compared as in RFC 1982.
 func (s *Serials) Of(subnet int) uint64 { return s.of[subnet%serialsMax] }
 
+// Highest returns the highest serial number in a set, or 0 if the set is empty.
+func (s *Serials) Highest(set SerialSet) (highest uint64) {
+	for ; set != 0; set &= set - 1 {
+		highest = max(highest, s.of[bits.TrailingZeros64(uint64(set))])
+	}
+	return highest
+}
+
 // Last returns the number of the last change, 0 if clients have no names.
 func (s *Serials) Last() uint64 { return s.last }
 
@@ -84,4 +95,33 @@ func ParseSerials(next func() uint64) (s Serials) {
 		s.of[i] = s.last - next()
 	}
 	return s
+}
+
+// SerialSet selects serial numbers. It has one bit for each of the serialsMax numbers.
+type SerialSet uint64
+
+// With returns s with the serial number of a subnet.
+func (s SerialSet) With(subnet int) SerialSet { return s | 1<<(subnet%serialsMax) }
+
+// Subnets is a set of subnets, by their numbers. Each element holds serialsMax consecutive subnets.
+type Subnets []SerialSet
+
+// Add adds a subnet.
+func (s *Subnets) Add(subnet int) {
+	i := subnet / serialsMax
+	for len(*s) <= i {
+		*s = append(*s, 0)
+	}
+	(*s)[i] = (*s)[i].With(subnet)
+}
+
+// Serials returns the serial numbers of the subnets in s from first to last, inclusive.
+func (s Subnets) Serials(first, last int) (set SerialSet) {
+	const all = ^SerialSet(0)
+	for i := first / serialsMax; i <= last/serialsMax && i < len(s); i++ {
+		before := max(first-i*serialsMax, 0)
+		after := max((i+1)*serialsMax-1-last, 0)
+		set |= s[i] & (all << before) & (all >> after)
+	}
+	return set
 }

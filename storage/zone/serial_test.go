@@ -37,3 +37,24 @@ func TestSerials(t *testing.T) {
 		t.Errorf("a clock was set back: %d, want above %d", backup.Of(1), before)
 	}
 }
+
+func TestSubnets_SerialsEqualThoseOfEachSubnet(t *testing.T) {
+	has := func(n int) bool { return n < 200 && n%7 < 2 }
+	var s Subnets
+	for n := range 300 {
+		if has(n) {
+			s.Add(n)
+		}
+	}
+	for first := range 300 {
+		var want SerialSet
+		for last := first; last < 300; last++ {
+			if has(last) {
+				want = want.With(last)
+			}
+			if got := s.Serials(first, last); got != want {
+				t.Fatalf("subnets %d to %d: got %b, want %b", first, last, got, want)
+			}
+		}
+	}
+}

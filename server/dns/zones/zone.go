@@ -1,7 +1,6 @@
 package zones
 
 import (
-	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -21,37 +20,22 @@ type zone struct {
 	part   netip.Prefix // the addresses of a reverse zone; invalid for a forward zone
 }
 
-// subnets returns the subnets whose clients have their names in the zone.
-func (z *zone) subnets(c *config.Compiled) iter.Seq[*config.CompiledSubnet] {
-	all := c.Subnets()
-	if z.part.IsValid() {
-		all = crosscheck.Overlapping(c, z.part)
-	}
-	return func(yield func(*config.CompiledSubnet) bool) {
-		for _, sub := range all {
-			domain := sub.Effective.NameDomain
-			has := domain == z.domain || domain != "" && z.part.IsValid()
-			if has && !yield(sub) {
-				return
-			}
-		}
-	}
-}
-
 // forwardZone returns the longest client zone that contains a name, and the part of the name in front of it.
 // It returns false if there is none.
 func forwardZone(c *config.Compiled, name string) (z zone, before string, ok bool) {
-	for _, d := range c.AnsweredDomains() {
-		if len(d) <= len(z.name) {
-			continue
-		}
-		if name == d {
-			z, before, ok = zone{name: d, domain: d}, "", true
-		} else if head, found := strings.CutSuffix(name, "."+d); found {
-			z, before, ok = zone{name: d, domain: d}, head, true
+	for domain, more := name, true; more; _, domain, more = strings.Cut(domain, ".") {
+		if isAnswered(c, domain) {
+			before = strings.TrimSuffix(name[:len(name)-len(domain)], ".")
+			return zone{name: domain, domain: domain}, before, true
 		}
 	}
-	return z, before, ok
+	return zone{}, "", false
+}
+
+// isAnswered reports whether the nodes serve a domain themselves.
+func isAnswered(c *config.Compiled, domain string) bool {
+	_, answered := slices.BinarySearch(c.AnsweredDomains(), domain)
+	return answered
 }
 
 // reverseZone returns the reverse zone for the addresses in p: the zone of their subnet, or p itself if p is
@@ -59,7 +43,7 @@ func forwardZone(c *config.Compiled, name string) (z zone, before string, ok boo
 func reverseZone(c *config.Compiled, p netip.Prefix) (z zone, ok bool) {
 	for _, sub := range crosscheck.Overlapping(c, p) {
 		domain := sub.Effective.NameDomain
-		if _, answered := slices.BinarySearch(c.AnsweredDomains(), domain); !answered {
+		if !isAnswered(c, domain) {
 			continue
 		}
 		part := zoneOf(sub.Prefix, p.Addr())
@@ -136,11 +120,11 @@ func (z *zone) soaWith(v storage.View, serial uint32) *dnsmessage.SOAResource {
 // serial returns the serial number, which increases exactly when a name changes
 // (design/dns.md#serial-numbers). It also increases at the end of the recovery after a restore.
 func (z *zone) serial(v storage.View) uint32 {
-	var highest uint64
-	for sub := range z.subnets(v.Config()) {
-		highest = max(highest, v.Serial(sub.Number))
+	c := v.Config()
+	if z.part.IsValid() {
+		return serialOf(v, v.HighestSerial(c.SerialsAmong(crosscheck.Overlapping(c, z.part))))
 	}
-	return serialOf(v, highest)
+	return serialOf(v, v.HighestSerial(c.SerialsOf(z.domain)))
 }
 
 // serialOf returns the serial number of a zone, given the highest number of its subnets.
