@@ -134,6 +134,9 @@ func (v View) Serving() (serving, idle []NodeID) { return v.s.ownership.serving,
 // Nodes returns the members, removed ones included, by ID.
 func (v View) Nodes() []Node { return v.s.nodeList() }
 
+// NodesInPlace is like Nodes, but copies nothing. The caller must not modify or keep the result.
+func (v View) NodesInPlace() []Node { return v.s.nodes }
+
 // Node returns one member.
 func (v View) Node(id NodeID) (Node, bool) { return v.s.node(id) }
 

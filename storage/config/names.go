@@ -1,6 +1,7 @@
 package config
 
 import (
+	"iter"
 	"maps"
 	"net/netip"
 	"slices"
@@ -154,18 +155,41 @@ func (c *Compiled) SerialsAmong(part []*CompiledSubnet) zone.SerialSet {
 // the domain of their subnet. No other client can get such a name. The caller must not change the slice.
 func (c *Compiled) ReservedName(name string) []*CompiledReservation {
 	out := c.names.reserved[name]
-	if !c.hasRecords() {
-		return out
+	for s, r := range c.recordsNamed(name) {
+		out = append(slices.Clip(out), s.recorded(r))
 	}
-	label, domain, _ := strings.Cut(name, ".")
-	for _, r := range c.records.Called(label) {
-		for _, s := range c.SubnetsFor(&r) {
-			if of := s.recorded(&r); s.Effective.NameDomain == domain && of.Address.IsValid() {
-				out = append(slices.Clip(out), of)
+	return out
+}
+
+// ReservedAddresses returns the addresses of ReservedName, without compiling the records.
+func (c *Compiled) ReservedAddresses(name string) (out []netip.Addr) {
+	for _, r := range c.names.reserved[name] {
+		out = append(out, r.Address)
+	}
+	for _, r := range c.recordsNamed(name) {
+		out = append(out, r.Address)
+	}
+	return out
+}
+
+// recordsNamed yields the records that reserve an address and a name, each with its subnet.
+func (c *Compiled) recordsNamed(name string) iter.Seq2[*CompiledSubnet, *reservation.Record] {
+	return func(yield func(*CompiledSubnet, *reservation.Record) bool) {
+		if !c.hasRecords() {
+			return
+		}
+		label, domain, _ := strings.Cut(name, ".")
+		called := c.records.Called(label)
+		for i := range called {
+			r := &called[i]
+			for _, s := range c.SubnetsFor(r) {
+				hasAddress := r.Address.IsValid() && !s.overrules(r)
+				if hasAddress && s.Effective.NameDomain == domain && !yield(s, r) {
+					return
+				}
 			}
 		}
 	}
-	return out
 }
 
 // ReservedNames returns all reserved names in ascending order.

@@ -98,11 +98,14 @@ func (r *Reservation) storedOptions() (out [][]byte) {
 	return out
 }
 
+// overrules reports whether the configuration has since reserved the address of r for another client.
+func (s *CompiledSubnet) overrules(r *reservation.Record) bool { return s.byAddr[r.Address] != nil }
+
 // recorded compiles a record as if it were a reservation in s.
 func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 	own := FromRecord(r)
-	if s.byAddr[r.Address] != nil {
-		own.Address = netip.Addr{} // The configuration has since reserved it for another client.
+	if s.overrules(r) {
+		own.Address = netip.Addr{}
 	}
 	settings, effective := noSettings, s.Effective
 	if len(r.Options)+len(r.Extras) > 0 {

@@ -45,10 +45,20 @@ type Basis struct {
 
 // BasisOf returns the current Basis.
 func BasisOf(v storage.View) *Basis {
-	nodes := slices.DeleteFunc(v.Nodes(), func(n storage.Node) bool { return n.Removed })
+	s := basisWith(v, v.Nodes())
+	return &s
+}
+
+// borrowedBasis is like BasisOf, but the result shares memory with the state, and must not outlast v.
+func borrowedBasis(v storage.View) Basis { return basisWith(v, v.NodesInPlace()) }
+
+func basisWith(v storage.View, nodes []storage.Node) Basis {
+	if removed := func(n storage.Node) bool { return n.Removed }; slices.ContainsFunc(nodes, removed) {
+		nodes = slices.DeleteFunc(slices.Clone(nodes), removed)
+	}
 	claims := v.Level() >= feature.NameClaims
 	routers := v.Level() >= feature.RoutedNames
-	return &Basis{v.Config(), v.Reservations(), v.Clock(), nodes, v.NamesDevices(), claims, routers}
+	return Basis{v.Config(), v.Reservations(), v.Clock(), nodes, v.NamesDevices(), claims, routers}
 }
 
 // Nodes returns the members of the cluster. The caller must not modify them.
@@ -93,7 +103,8 @@ func (s *Basis) nameOf(a netip.Addr, l *lease.Lease, at leaseAt) string {
 // Of returns the name of address a, or "" if it has none.
 func Of(v storage.View, a netip.Addr) string {
 	l, _ := v.Lease(a)
-	return BasisOf(v).nameOf(a, &l, v.Lease)
+	s := borrowedBasis(v)
+	return s.nameOf(a, &l, v.Lease)
 }
 
 // Addresses resolves a label in a client domain; both must be in lower case. A reserved name resolves to its
@@ -103,8 +114,30 @@ func Addresses(v storage.View, label, domain string) []netip.Addr {
 	return BasisOf(v).addresses(v, label+"."+domain)
 }
 
+// AddressesIn is like Addresses, but returns only the IPv4 addresses if is4 is set, and otherwise only the
+// IPv6 addresses. exists reports whether the name has an address in any protocol.
+func AddressesIn(v storage.View, label, domain string, is4 bool) (found []netip.Addr, exists bool) {
+	s := borrowedBasis(v)
+	name := label + "." + domain
+	inProtocol := func(a netip.Addr) bool { return a.Is4() == is4 }
+	all := s.fixed(name)
+	if !slices.ContainsFunc(all, inProtocol) { // In the protocol of a fixed address, no lease adds to the name.
+		all = s.withClaimed(v, name, all)
+	}
+	for _, a := range all {
+		if inProtocol(a) {
+			found = append(found, a)
+		}
+	}
+	return found, len(all) > 0
+}
+
 func (s *Basis) addresses(v storage.View, name string) []netip.Addr {
-	fixed := s.fixed(name)
+	return s.withClaimed(v, name, s.fixed(name))
+}
+
+// withClaimed returns the fixed addresses of a name, followed by those of the leases that win the name.
+func (s *Basis) withClaimed(v storage.View, name string, fixed []netip.Addr) []netip.Addr {
 	label := config.FirstLabel(name)
 	if _, isNode := s.node(label); isNode && len(fixed) > 0 && len(s.config.ReservedName(name)) == 0 {
 		return fixed
@@ -116,14 +149,12 @@ func (s *Basis) addresses(v storage.View, name string) []netip.Addr {
 			claims = append(claims, claimOf(name, l))
 		}
 	}
-	return append(fixed, s.winners(claims)...)
+	return append(slices.Clip(fixed), s.winners(claims)...)
 }
 
 // fixed returns the reserved addresses of a name, or a node's addresses. Other clients cannot claim the name.
-func (s *Basis) fixed(name string) (out []netip.Addr) {
-	for _, r := range s.config.ReservedName(name) {
-		out = append(out, r.Address)
-	}
+func (s *Basis) fixed(name string) []netip.Addr {
+	out := s.config.ReservedAddresses(name)
 	if n, ok := s.node(config.FirstLabel(name)); ok && len(out) == 0 {
 		return n.Addresses
 	}

@@ -259,23 +259,26 @@ func forward(v storage.View, z *zone, before string, kind dnsmessage.Type) reply
 		r.rcode = dnsmessage.RCodeNameError
 		return r
 	}
-	all := names.Addresses(v, before, z.domain)
-	if len(all) == 0 {
+	all, exists := addressesFor(v, before, z.domain, kind)
+	if !exists {
 		r.rcode = dnsmessage.RCodeNameError
 	}
 	for _, a := range all {
-		if kind == dnsmessage.TypeALL || kind == typeOf(a) {
-			r.answers = append(r.answers, addressRecord(a))
-		}
+		r.answers = append(r.answers, addressRecord(a))
 	}
 	return r
 }
 
-func typeOf(a netip.Addr) dnsmessage.Type {
-	if a.Is4() {
-		return dnsmessage.TypeA
+// addressesFor returns the addresses that answer a query of a type, and whether the name exists.
+func addressesFor(v storage.View, label, domain string, kind dnsmessage.Type) (_ []netip.Addr, exists bool) {
+	if kind == dnsmessage.TypeA || kind == dnsmessage.TypeAAAA {
+		return names.AddressesIn(v, label, domain, kind == dnsmessage.TypeA)
 	}
-	return dnsmessage.TypeAAAA
+	all := names.Addresses(v, label, domain)
+	if kind == dnsmessage.TypeALL {
+		return all, len(all) > 0
+	}
+	return nil, len(all) > 0
 }
 
 func addressRecord(a netip.Addr) dnsmessage.ResourceBody {

@@ -56,6 +56,7 @@ func (s site) compareWithQueries(sent ...string) (records int) {
 			for _, a := range names.Addresses(v, label, domain) {
 				want = append(want, fmt.Sprint(label, ".", domain, " ", a))
 			}
+			s.compareProtocols(label, domain)
 		}
 		slices.Sort(got)
 		slices.Sort(want)
@@ -65,6 +66,19 @@ func (s site) compareWithQueries(sent ...string) (records int) {
 		records += len(got)
 	}
 	return records
+}
+
+// compareProtocols checks that the look-ups for each protocol together equal the look-up for both.
+func (s site) compareProtocols(label, domain string) {
+	s.t.Helper()
+	v := storage.ViewOf(s.State)
+	want := names.Addresses(v, label, domain)
+	four, exists4 := names.AddressesIn(v, label, domain, true)
+	six, exists6 := names.AddressesIn(v, label, domain, false)
+	got := slices.Concat(four, six)
+	if !slices.Equal(got, want) || exists4 != (len(want) > 0) || exists6 != exists4 {
+		s.t.Errorf("%s.%s: got %v, %t and %t, want %v", label, domain, got, exists4, exists6, want)
+	}
 }
 
 func TestForwardZone_EqualsTheQueries(t *testing.T) {
