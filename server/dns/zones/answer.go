@@ -25,6 +25,7 @@
 package zones
 
 import (
+	"errors"
 	"net/netip"
 	"strings"
 
@@ -54,6 +55,9 @@ const (
 	sizeMost  = 1232
 )
 
+// sizeShort is the initial capacity of a reply. The usual reply with one address fits.
+const sizeShort = 128
+
 // optUnsupported is the extended RCODE for an unknown EDNS version (RFC 6891 §6.1.3).
 const optUnsupported dnsmessage.RCode = 16
 
@@ -66,37 +70,40 @@ const (
 // notAuthoritative is the RCODE for a zone that is not ours (RFC 5936 §2.2.1).
 const notAuthoritative dnsmessage.RCode = 9
 
-// request is a parsed query.
+// request is a parsed query. It holds no pointer to itself, so that it can stay on the stack.
 type request struct {
-	reply dnsmessage.Message // header and question, and the RCODE if an error is already known
-	size  int                // maximum size of a UDP reply
-	edns  bool
+	head     dnsmessage.Header // of the reply, with the RCODE if an error is already known
+	question dnsmessage.Question
+	asks     bool // the question is set
+	size     int  // maximum size of a UDP reply
+	edns     bool
 	// serial is the serial number that the secondary server has, if the query includes it (RFC 1995 §3).
 	serial *uint32
 }
 
-// read parses a message. It returns nil if the message gets no reply.
-func read(message []byte) *request {
+// read parses a message into r, which must be zero. It returns false if the message gets no reply.
+func (r *request) read(message []byte) bool {
 	var p dnsmessage.Parser
 	head, err := p.Start(message)
 	if err != nil || head.Response {
-		return nil
+		return false
 	}
-	r := &request{size: sizeUsual, reply: dnsmessage.Message{Header: dnsmessage.Header{
+	r.size = sizeUsual
+	r.head = dnsmessage.Header{
 		ID: head.ID, Response: true, OpCode: head.OpCode, RecursionDesired: head.RecursionDesired,
-	}}}
-	questions, err := p.AllQuestions()
+	}
+	r.question, err = p.Question()
 	switch {
 	case head.OpCode != 0:
-		r.reply.RCode = dnsmessage.RCodeNotImplemented
-		return r
-	case err != nil || len(questions) != 1:
-		r.reply.RCode = dnsmessage.RCodeFormatError
-		return r
+		r.head.RCode = dnsmessage.RCodeNotImplemented
+		return true
+	case err != nil || !errors.Is(p.SkipQuestion(), dnsmessage.ErrSectionDone): // There must be exactly one.
+		r.head.RCode = dnsmessage.RCodeFormatError
+		return true
 	}
-	r.reply.Questions = questions
+	r.asks = true
 	if p.SkipAllAnswers() != nil {
-		return r
+		return true
 	}
 	authorities, err := p.AllAuthorities()
 	if len(authorities) > 0 {
@@ -107,7 +114,7 @@ func read(message []byte) *request {
 	if err == nil {
 		r.extend(&p)
 	}
-	return r
+	return true
 }
 
 // extend reads the EDNS record (RFC 6891).
@@ -117,7 +124,7 @@ func (r *request) extend(p *dnsmessage.Parser) {
 			r.edns = true
 			r.size = min(max(int(h.Class), sizeUsual), sizeMost)
 			if version := h.TTL >> 16 & 0xff; version != 0 {
-				r.reply.RCode = optUnsupported
+				r.head.RCode = optUnsupported
 			}
 		}
 		if p.SkipAdditional() != nil {
@@ -126,38 +133,52 @@ func (r *request) extend(p *dnsmessage.Parser) {
 	}
 }
 
-// finish adds the EDNS record to the reply if the query had one.
-func (r *request) finish() {
+// pack returns the reply in wire format. It adds the EDNS record if the query had one.
+func (r *request) pack(answers, authorities []dnsmessage.Resource) ([]byte, error) {
+	m := dnsmessage.Message{Header: r.head, Answers: answers, Authorities: authorities}
+	if r.asks {
+		m.Questions = []dnsmessage.Question{r.question}
+	}
 	if r.edns {
 		var h dnsmessage.ResourceHeader
-		_ = h.SetEDNS0(sizeMost, r.reply.RCode, false) // Cannot fail for the root name.
-		r.reply.RCode &= 0xf
-		r.reply.Additionals = []dnsmessage.Resource{{Header: h, Body: &dnsmessage.OPTResource{}}}
+		_ = h.SetEDNS0(sizeMost, r.head.RCode, false) // Cannot fail for the root name.
+		m.RCode &= 0xf
+		m.Additionals = []dnsmessage.Resource{{Header: h, Body: &dnsmessage.OPTResource{}}}
 	}
+	return m.AppendPack(make([]byte, 0, sizeShort))
 }
 
 // Answer returns the reply to a DNS message, or nil if it gets no reply. A UDP reply that exceeds the
 // requester's limit is marked as truncated, so that the requester retries over TCP. For TCP messages, call
 // TransferOf first.
 func Answer(v storage.View, message []byte, from netip.Addr, udp bool) []byte {
-	r := read(message)
-	if r == nil {
+	var r request
+	if !r.read(message) {
 		return nil
 	}
-	if r.reply.RCode == 0 {
-		answerQuestion(v, &r.reply, from)
+	if r.head.RCode != 0 {
+		return r.packWithin(nil, nil, udp)
 	}
-	r.finish()
-	return packed(&r.reply, r.size, udp)
+	found := reply{rcode: dnsmessage.RCodeRefused}
+	if r.question.Class == dnsmessage.ClassINET && v.Config() != nil {
+		found = lookUp(v, r.question, from)
+	}
+	r.head.RCode = found.rcode
+	r.head.Authoritative = found.zone != nil
+	answers := make([]dnsmessage.Resource, 0, 2) // The usual answers fit on the stack.
+	for _, body := range found.answers {
+		answers = append(answers, record(r.question.Name, ttl, body))
+	}
+	return r.packWithin(answers, found.authorities(v), udp)
 }
 
 // AsksForInnerName reports whether a message asks for a reverse name that is not that of a single address.
 func AsksForInnerName(message []byte) bool {
-	r := read(message)
-	if r == nil || len(r.reply.Questions) == 0 {
+	var r request
+	if !r.read(message) || !r.asks {
 		return false
 	}
-	_, whole, ok := config.ParseReverseName(textOf(r.reply.Questions[0].Name))
+	_, whole, ok := config.ParseReverseName(textOf(r.question.Name))
 	return ok && !whole
 }
 
@@ -172,16 +193,16 @@ func Code(reply []byte) string {
 	return words[reply[3]&0xf]
 }
 
-// packed returns m in wire format.
-func packed(m *dnsmessage.Message, size int, udp bool) []byte {
-	b, err := m.Pack()
+// packWithin is like pack, but omits records that are malformed, or too long for UDP.
+func (r *request) packWithin(answers, authorities []dnsmessage.Resource, udp bool) []byte {
+	b, err := r.pack(answers, authorities)
 	if err != nil { // A name is too long once its domain is appended.
-		m.RCode, m.Answers, m.Authorities = dnsmessage.RCodeServerFailure, nil, nil
-		b, _ = m.Pack()
+		r.head.RCode = dnsmessage.RCodeServerFailure
+		b, _ = r.pack(nil, nil)
 	}
-	if udp && len(b) > size {
-		m.Truncated, m.Answers, m.Authorities = true, nil, nil
-		b, _ = m.Pack()
+	if udp && len(b) > r.size {
+		r.head.Truncated = true
+		b, _ = r.pack(nil, nil)
 	}
 	return b
 }
@@ -193,23 +214,16 @@ type reply struct {
 	answers []dnsmessage.ResourceBody
 }
 
-// answerQuestion adds the answer to the question in m.
-func answerQuestion(v storage.View, m *dnsmessage.Message, from netip.Addr) {
-	q := m.Questions[0]
-	r := reply{rcode: dnsmessage.RCodeRefused}
-	if q.Class == dnsmessage.ClassINET && v.Config() != nil {
-		r = lookUp(v, q, from)
-	}
-	m.RCode, m.Authoritative = r.rcode, r.zone != nil
-	for _, body := range r.answers {
-		m.Answers = append(m.Answers, record(q.Name, ttl, body))
-	}
+// authorities returns the SOA record of a negative answer, or nil.
+func (r *reply) authorities(v storage.View) []dnsmessage.Resource {
 	if r.zone == nil || len(r.answers) > 0 {
-		return
+		return nil
 	}
-	if at, err := dnsmessage.NewName(r.zone.name + "."); err == nil {
-		m.Authorities = append(m.Authorities, record(at, noTTL, r.zone.soa(v)))
+	at, err := dnsmessage.NewName(r.zone.name + ".")
+	if err != nil {
+		return nil
 	}
+	return []dnsmessage.Resource{record(at, noTTL, r.zone.soa(v))}
 }
 
 // nameMax is the maximum length of a name without its trailing dot (RFC 1035 §2.3.4).

@@ -20,18 +20,18 @@ const recordsPerMessage = 80
 type Transfer struct {
 	basis   *names.Basis
 	zone    zone
-	request *request
+	request request
 	apex    []dnsmessage.ResourceBody // SOA, then NS
 }
 
 // TransferOf returns the zone transfer that a message requests. It returns false if the message requests
 // none, the sender is not permitted, or the sender is up to date. In those cases Answer provides the reply.
 func TransferOf(v storage.View, message []byte, from netip.Addr) (*Transfer, bool) {
-	r := read(message)
-	if r == nil || r.reply.RCode != 0 || v.Config() == nil || !mayTransfer(v, from) {
+	var r request
+	if !r.read(message) || r.head.RCode != 0 || v.Config() == nil || !mayTransfer(v, from) {
 		return nil, false
 	}
-	q := r.reply.Questions[0]
+	q := r.question
 	z, ok := zoneNamed(v.Config(), textOf(q.Name))
 	if !ok || q.Class != dnsmessage.ClassINET || q.Type != typeAXFR && q.Type != typeIXFR {
 		return nil, false
@@ -39,8 +39,7 @@ func TransferOf(v storage.View, message []byte, from netip.Addr) (*Transfer, boo
 	if q.Type == typeIXFR && r.serial != nil && int32(z.serial(v)-*r.serial) <= 0 { // RFC 1982 §3.2
 		return nil, false
 	}
-	r.reply.Authoritative = true
-	r.finish()
+	r.head.Authoritative = true
 	return &Transfer{names.BasisOf(v), z, r, z.apex(v, dnsmessage.TypeALL)}, true
 }
 
@@ -75,17 +74,20 @@ func mayTransfer(v storage.View, from netip.Addr) bool {
 // was created.
 func (t *Transfer) Messages(leases names.Leases) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		m := t.request.reply
+		r := t.request
+		var answers []dnsmessage.Resource
 		send := func() bool {
-			b, err := m.Pack()
-			m.Questions, m.Answers, m.Additionals = nil, nil, nil
+			b, err := r.pack(answers, nil)
+			r.asks = false // Only the first message has the question and the EDNS record.
+			r.edns = false
+			answers = answers[:0]
 			return err == nil && yield(b)
 		}
-		for r := range t.records(leases) {
-			if len(m.Answers) == recordsPerMessage && !send() {
+		for next := range t.records(leases) {
+			if len(answers) == recordsPerMessage && !send() {
 				return
 			}
-			m.Answers = append(m.Answers, r)
+			answers = append(answers, next)
 		}
 		send()
 	}
@@ -94,7 +96,7 @@ func (t *Transfer) Messages(leases names.Leases) iter.Seq[[]byte] {
 // records returns all records of the zone, with the SOA record first and last (RFC 5936 §2.2).
 func (t *Transfer) records(leases names.Leases) iter.Seq[dnsmessage.Resource] {
 	return func(yield func(dnsmessage.Resource) bool) {
-		apex := t.request.reply.Questions[0].Name
+		apex := t.request.question.Name
 		for _, body := range t.apex {
 			if !yield(record(apex, ttl, body)) {
 				return
