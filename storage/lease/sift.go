@@ -2,6 +2,7 @@ package lease
 
 import (
 	"cmp"
+	"iter"
 	"net/netip"
 	"unicode/utf8"
 )
@@ -41,4 +42,34 @@ func (t *Table) Sift(found []Lease, wanted Signatures, from netip.Addr) (_ []Lea
 		}
 	}
 	return found, netip.Addr{}
+}
+
+// siftLen is the maximum number of leases that one step of Sifted finds.
+const siftLen = 128
+
+// SiftStep is one step of a search, with the arguments and results of Table.Sift.
+type SiftStep func(found []Lease, wanted Signatures, from netip.Addr) (_ []Lease, next netip.Addr)
+
+// Sifted yields the leases that fit wanted, in ascending order from address start. It yields no lease during
+// a step, so step may hold a lock. A signature that the caller adds meanwhile applies from the next lease on.
+func Sifted(step SiftStep, wanted *Signatures, start netip.Addr) iter.Seq[Lease] {
+	return func(yield func(Lease) bool) {
+		piece := make([]Lease, 0, siftLen)
+		from := start
+		var last netip.Addr
+		for more := true; more; more = from.IsValid() {
+			signatures := len(*wanted)
+			piece, from = step(piece[:0], *wanted, from)
+			for _, l := range piece {
+				if l.Addr != last && !yield(l) {
+					return
+				}
+				last = l.Addr
+				if len(*wanted) != signatures {
+					from = last
+					break
+				}
+			}
+		}
+	}
 }

@@ -57,9 +57,6 @@ func (b Backend) Walk(ctx context.Context, prefix netip.Prefix, from netip.Addr)
 	}
 }
 
-// siftLen is the maximum number of leases that Sift reads per lock of the state.
-const siftLen = 128
-
 // Sift is like Walk, but skips the leases that do not fit wanted. A signature that the caller adds meanwhile
 // applies from the next lease on.
 func (b Backend) Sift(ctx context.Context, wanted *lease.Signatures, prefix netip.Prefix, from netip.Addr,
@@ -68,23 +65,15 @@ func (b Backend) Sift(ctx context.Context, wanted *lease.Signatures, prefix neti
 		from = prefix.Addr()
 	}
 	beyond := func(a netip.Addr) bool { return prefix.IsValid() && !prefix.Contains(a) }
+	step := func(found []lease.Lease, fit lease.Signatures, at netip.Addr) (_ []lease.Lease, next netip.Addr) {
+		if ctx.Err() == nil && !beyond(at) {
+			b.Cluster.Read(func(v storage.View) { found, next = v.SiftLeases(found, fit, at) })
+		}
+		return found, next
+	}
 	return func(yield func(lease.Lease) bool) {
-		piece := make([]lease.Lease, 0, siftLen)
-		var last netip.Addr
-		for ctx.Err() == nil {
-			signatures := len(*wanted)
-			b.Cluster.Read(func(v storage.View) { piece, from = v.SiftLeases(piece[:0], *wanted, from) })
-			for _, l := range piece {
-				if beyond(l.Addr) || l.Addr != last && !yield(l) {
-					return
-				}
-				last = l.Addr
-				if len(*wanted) != signatures {
-					from = last
-					break
-				}
-			}
-			if !from.IsValid() || beyond(from) {
+		for l := range lease.Sifted(step, wanted, from) {
+			if beyond(l.Addr) || !yield(l) {
 				return
 			}
 		}

@@ -113,27 +113,12 @@ func (d Devices) Signatures() *lease.Signatures {
 	return all
 }
 
-// siftLen is the number of leases that one step of a search returns at most.
-const siftLen = 128
-
 // leases yields the leases of the devices, and perhaps others, by ascending address.
 func (d Devices) leases(v storage.View) iter.Seq[lease.Lease] {
 	if d == nil {
 		return v.Leases(netip.Addr{})
 	}
-	return func(yield func(lease.Lease) bool) {
-		wanted := *d.Signatures()
-		piece := make([]lease.Lease, 0, siftLen)
-		var from netip.Addr
-		for more := true; more; more = from.IsValid() {
-			piece, from = v.SiftLeases(piece[:0], wanted, from)
-			for _, l := range piece {
-				if !yield(l) {
-					return
-				}
-			}
-		}
-	}
+	return lease.Sifted(v.SiftLeases, d.Signatures(), netip.Addr{})
 }
 
 // searchedMax is the maximum number of devices in a query, because each message is compared with each device.
