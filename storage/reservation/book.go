@@ -188,6 +188,36 @@ func (b *Book) Having(identity string) []Record {
 	return b.having(identity, func(r *Record) bool { return slices.Contains(r.Identities(), identity) })
 }
 
+// Wanted lists values, of which a record must have one. Identifiers are raw octets.
+type Wanted struct {
+	Hardware, ClientIDs, DUIDs []string
+	Addresses                  []netip.Addr
+}
+
+// Find returns the wanted records, sorted by number. It returns false for a GUID, which the index cannot find
+// because client identifiers contain it in several forms. The caller must then read all records.
+func (b *Book) Find(w Wanted) (found []Record, indexed bool) {
+	for _, card := range w.Hardware {
+		if IsGUID([]byte(card)) {
+			return nil, false
+		}
+		found = append(found, b.Having(HardwareIdentity(card))...)
+	}
+	for _, id := range w.ClientIDs {
+		found = append(found, b.Having(ClientIDIdentity(id))...)
+	}
+	for _, duid := range w.DUIDs {
+		found = append(found, b.Having(DUIDIdentity(duid))...)
+	}
+	for _, a := range w.Addresses {
+		if r, ok := b.At(a); ok {
+			found = append(found, r)
+		}
+	}
+	slices.SortFunc(found, func(x, y Record) int { return cmp.Compare(x.Number, y.Number) })
+	return slices.CompactFunc(found, func(x, y Record) bool { return x.Number == y.Number }), true
+}
+
 // NameOfCard returns the name that a record on any link gives to a network card, or "".
 func (b *Book) NameOfCard(card string) (name string) {
 	if card == "" || !b.Any() {

@@ -117,42 +117,33 @@ func (g *deviceIndex) records(book *reservation.Book) iter.Seq[reservation.Recor
 	if len(g.at) > 0 {
 		return everyRecord(book)
 	}
-	var found []reservation.Record
+	var wanted reservation.Wanted
 	for _, d := range g.all {
 		for _, id := range d.identifiers {
-			identity, indexed := id.identity()
-			if !indexed {
+			switch id.kind {
+			case byHardware:
+				wanted.Hardware = append(wanted.Hardware, id.value)
+			case byDUID:
+				wanted.DUIDs = append(wanted.DUIDs, id.value)
+			case byClient:
+				wanted.ClientIDs = append(wanted.ClientIDs, string(lease.Key(id.value).Identifier()))
+			case byPlace:
 				return everyRecord(book)
 			}
-			found = append(found, book.Having(identity)...)
 		}
 		for i := range d.has {
 			if d.has[i].Bits > 0 {
 				return everyRecord(book)
 			}
-			if r, ok := book.At(d.has[i].Addr); ok {
-				found = append(found, r)
-			}
+			wanted.Addresses = append(wanted.Addresses, d.has[i].Addr)
 		}
 	}
-	slices.SortFunc(found, func(a, b reservation.Record) int {
-		return cmp.Or(a.Spot().Addr.Compare(b.Spot().Addr), cmp.Compare(a.Number, b.Number))
-	})
-	return slices.Values(slices.CompactFunc(found, func(a, b reservation.Record) bool {
-		return a.Number == b.Number
-	}))
-}
-
-// identity returns the key under which a reservation.Book finds all records with id, if there is such a key.
-func (id deviceIdentifier) identity() (_ string, indexed bool) {
-	switch id.kind {
-	case byHardware:
-		return reservation.HardwareIdentity(id.value), !reservation.IsGUID([]byte(id.value))
-	case byDUID:
-		return reservation.DUIDIdentity(id.value), true
-	case byClient:
-		return reservation.ClientIDIdentity(lease.Key(id.value).Identifier()), true
-	case byPlace:
+	found, indexed := book.Find(wanted)
+	if !indexed {
+		return everyRecord(book)
 	}
-	return "", false
+	slices.SortStableFunc(found, func(a, b reservation.Record) int {
+		return a.Spot().Addr.Compare(b.Spot().Addr)
+	})
+	return slices.Values(found)
 }

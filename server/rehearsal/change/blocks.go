@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"iter"
 	"maps"
 	"net/netip"
@@ -87,21 +86,18 @@ func (d Devices) reserves(r *config.Reservation) bool {
 
 // records yields the records of the devices, which must not be nil.
 func (d Devices) records(all *reservation.Book) iter.Seq[reservation.Record] {
-	found := map[uint64]reservation.Record{}
-	for id := range d { //lint:sorted the result is sorted below
-		if !id.IsDUID && reservation.IsGUID([]byte(id.Value)) { // Client identifiers contain it in several forms.
-			return all.All(0)
-		}
-		identity := reservation.HardwareIdentity(id.Value)
+	var wanted reservation.Wanted
+	for id := range d { //lint:sorted Find sorts its result
 		if id.IsDUID {
-			identity = reservation.DUIDIdentity(id.Value)
-		}
-		for _, r := range all.Having(identity) {
-			found[r.Number] = r
+			wanted.DUIDs = append(wanted.DUIDs, id.Value)
+		} else {
+			wanted.Hardware = append(wanted.Hardware, id.Value)
 		}
 	}
-	byNumber := func(a, b reservation.Record) int { return cmp.Compare(a.Number, b.Number) }
-	return slices.Values(slices.SortedFunc(maps.Values(found), byNumber))
+	if found, indexed := all.Find(wanted); indexed {
+		return slices.Values(found)
+	}
+	return all.All(0)
 }
 
 // Signatures returns signatures of which each lease of the devices has one. d must not be nil.
