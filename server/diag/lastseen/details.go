@@ -112,28 +112,42 @@ func (p *Parser) Details(m *Message) Details {
 	return details4(&p.v4)
 }
 
-// sender is like Details, but sets only the fields Client and Hardware.
-func (p *Parser) sender(m *Message) (d Details) {
+// sender is like Details, but sets only the fields that identify the client.
+func (p *Parser) sender(m *Message) Details {
 	switch c, ok := p.parse(m); {
 	case !ok:
+		return Details{}
 	case c.ipv6:
-		d.Client = dhcp6.Machine(&p.v6)
-		d.Hardware, _ = p.v6.Origin(&dhcp.Ingress{Src: m.Src, Hardware: m.Frame})
-	default:
-		d.Client, _ = p.v4.ClientKey()
-		d.Hardware = string(p.v4.Hardware())
+		return sender6(&p.v6, m)
 	}
+	return sender4(&p.v4)
+}
+
+// sender4 sets Client and Hardware.
+func sender4(q *dhcp4.Query) (d Details) {
+	d.Client, _ = q.ClientKey()
+	d.Hardware = string(q.Hardware())
+	return d
+}
+
+// sender6 sets Client, Hardware and RelayInfo.
+func sender6(q *dhcp6.Query, m *Message) (d Details) {
+	d.Client = dhcp6.Machine(q)
+	d.Hardware, d.RelayInfo = q.Origin(&dhcp.Ingress{Src: m.Src, Hardware: m.Frame})
 	return d
 }
 
 func details4(q *dhcp4.Query) Details {
 	info, _ := q.Options.Get(optRelayInfo)
-	d := Details{
-		Type: q.Type.Word(), XID: q.XID, Begins: q.Type == dhcp4.Discover, Hardware: string(q.Hardware()),
-		Hostname: q.Hostname(), RelayInfo: string(info), Phase: phase4(q), Kind: kind4(q),
-	}
+	d := sender4(q)
+	d.Type = q.Type.Word()
+	d.XID = q.XID
+	d.Begins = q.Type == dhcp4.Discover
+	d.Hostname = q.Hostname()
+	d.RelayInfo = string(info)
+	d.Phase = phase4(q)
+	d.Kind = kind4(q)
 	d.setSentNames(q.SentNames())
-	d.Client, _ = q.ClientKey()
 	class, _ := q.Options.Get(optVendorClass)
 	d.VendorClass = string(class)
 	if q.Relayed() {
@@ -150,12 +164,15 @@ func details4(q *dhcp4.Query) Details {
 }
 
 func details6(q *dhcp6.Query, m *Message) Details {
-	d := Details{
-		Type: q.Type.Word(), XID: q.XID, Begins: q.Type == dhcp6.Solicit, Client: dhcp6.Machine(q),
-		Hostname: q.Hostname(), Server: hex.EncodeToString(q.ServerID), Phase: phase6(q), Kind: kind6(q),
-	}
+	d := sender6(q, m)
+	d.Type = q.Type.Word()
+	d.XID = q.XID
+	d.Begins = q.Type == dhcp6.Solicit
+	d.Hostname = q.Hostname()
+	d.Server = hex.EncodeToString(q.ServerID)
+	d.Phase = phase6(q)
+	d.Kind = kind6(q)
 	d.setSentNames(q.SentName(), "")
-	d.Hardware, d.RelayInfo = q.Origin(&dhcp.Ingress{Src: m.Src, Hardware: m.Frame})
 	d.Relay = q.RelayAddress(m.Src.Addr())
 	d.WantsAddress, d.WantsPrefix, d.WantsTemporary = q.Has(dhcp6.IANA), q.Has(dhcp6.IAPD), q.Temporary
 	d.VendorClass = q.VendorClass()
