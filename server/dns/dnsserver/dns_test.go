@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"iter"
 	"net"
@@ -12,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"port67/internal/rawudp"
 )
 
 // UDP and TCP are served on the node's addresses while there are names. If the port is in use on one address,
@@ -137,5 +140,34 @@ func TestListener_NoAnswer(t *testing.T) {
 	got := make([]byte, len(message))
 	if _, err := io.ReadFull(other, got); err != nil || string(got) != message {
 		t.Errorf("on the other connection: got %q, %v, want %q", got, err, message)
+	}
+}
+
+// A late reply to a link-local address needs the zone.
+func TestSenderOf_KeepsTheZone(t *testing.T) {
+	for want, d := range map[string]rawudp.Datagram{
+		"[fe80::1%7]:53":   {From: netip.MustParseAddrPort("[fe80::1]:53"), Zone: 7},
+		"[2001:db8::1]:53": {From: netip.MustParseAddrPort("[2001:db8::1]:53")},
+	} {
+		if got := senderOf(d).String(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// A datagram is read whole however long it is, and is answered in both versions of IP.
+func TestListener_LongQuery(t *testing.T) {
+	for _, at := range []string{"127.0.0.1:0", "[::1]:0"} {
+		l := New(Options{Answer: func(message []byte, from netip.Addr) []byte {
+			return fmt.Appendf(nil, "%d from %v", len(message), from)
+		}})
+		local := netip.MustParseAddrPort(at)
+		s, err := l.listen(t.Context(), local)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(s.close)
+		want := fmt.Append(nil, "9000 from ", local.Addr())
+		ask(t, "udp", s.udp.LocalAddr().String(), make([]byte, 9000), want)
 	}
 }
