@@ -188,6 +188,8 @@ export function download(name, type, parts) {
   setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }
 
+const units = { d: 86400, h: 3600, min: 60, s: 1 }; // in seconds
+
 /**
  * span formats a duration, given in seconds or as protobuf's "90s", with one or two units.
  * @type {(seconds: string | number) => string}
@@ -195,7 +197,7 @@ export function download(name, type, parts) {
 export function span(seconds) {
   let s = Math.round(parseFloat(String(seconds)));
   const words = [];
-  for (const [unit, size] of Object.entries({ d: 86400, h: 3600, min: 60, s: 1 })) {
+  for (const [unit, size] of Object.entries(units)) {
     if (s >= size && words.length < 2) words.push(`${Math.floor(s / size)} ${unit}`);
     else if (words.length) break;
     s %= size;
@@ -215,10 +217,13 @@ export const ago = (text) =>
     : "";
 
 /** @type {(time: string) => string} */
-function relative(text) {
+export function relative(text) {
   const seconds = (Date.parse(text) - Date.now()) / 1000;
-  const words = span(Math.abs(seconds)).split(" ", 2).join(" ");
-  return Math.abs(seconds) < 10 ? "just now" : seconds < 0 ? `${words} ago` : `in ${words}`;
+  const distance = Math.abs(seconds);
+  if (distance < 10) return "just now";
+  const unit = Object.values(units).find((size) => distance >= size) ?? 1;
+  const words = span(Math.round(distance / unit) * unit);
+  return seconds < 0 ? `${words} ago` : `in ${words}`;
 }
 
 /** renewTimes brings the results of ago up to date. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { env } from "node:process";
 import { test } from "node:test";
 import { get } from "../static/api.js";
+import { relative } from "../static/dom.js";
 import { replyOf } from "../static/explain.js";
 import { labeled, labelsOf } from "../static/labels.js";
 import { routeOf } from "../static/links.js";
@@ -70,4 +71,11 @@ test("an explained reply names the delegated prefix next to the address", () => 
   const reply = { reply: "ADVERTISE", address: "2001:db8::5" };
   assert.equal(replyOf(reply), "ADVERTISE 2001:db8::5");
   assert.equal(replyOf({ ...reply, prefix: "2001:db8:1::/56" }), "ADVERTISE 2001:db8::5 and 2001:db8:1::/56");
+});
+
+test("a relative time is rounded to its nearest unit", () => {
+  const wanted = { 7170: "in 2 h", 5000: "in 1 h", 3590: "in 1 h", 86000: "in 1 d", "-57": "57 s ago" };
+  for (const [seconds, want] of Object.entries(wanted)) {
+    assert.equal(relative(new Date(Date.now() + 1000 * Number(seconds)).toISOString()), want);
+  }
 });
