@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// missingHeader marks a GET of the console, and an answer whose status 200 stands for 404.
+// missingHeader marks a GET of the console.
 const missingHeader = "Port67-Missing"
 
 // writeError answers a request with an error. If a marked GET asks for a missing object, the status is 200,
@@ -20,7 +20,6 @@ func writeError(ctx context.Context, mux *runtime.ServeMux, m runtime.Marshaler,
 	_, hasRoute := runtime.RPCMethod(ctx)
 	marked := r.Method == http.MethodGet && r.Header.Get(missingHeader) != ""
 	if marked && hasRoute && status.Code(err) == codes.NotFound {
-		w.Header().Set(missingHeader, "true")
 		err = &runtime.HTTPStatusError{HTTPStatus: http.StatusOK, Err: err}
 	}
 	runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, err)

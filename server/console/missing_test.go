@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
@@ -38,26 +39,29 @@ func TestREST_Missing(t *testing.T) {
 		client        *http.Client
 		method, path  string
 		plain, marked int // the status without and with the header
-		answer        string
 	}{
-		{"a missing lease", ada, "GET", "/v1/leases/10.67.9.9", 404, 200, "true"},
-		{"a missing subnet", ada, "GET", "/v1/subnets/10.99.0.0/24?stale=true", 404, 200, "true"},
-		{"a missing revision", ada, "GET", "/v1/config?revision=77", 404, 200, "true"},
-		{"an existing object", ada, "GET", "/v1/config", 200, 200, ""},
-		{"a wrong address", ada, "GET", "/v1/leases/10.67.9.999", 400, 400, ""},
-		{"a wrong path", ada, "GET", "/v1/nothing", 404, 404, ""},
-		{"a change", ada, "DELETE", "/v1/leases/10.67.9.9", 404, 404, ""},
-		{"no login", n.client(t, ""), "GET", "/v1/leases/10.67.9.9", 401, 401, ""},
+		{"a missing lease", ada, "GET", "/v1/leases/10.67.9.9", 404, 200},
+		{"a missing subnet", ada, "GET", "/v1/subnets/10.99.0.0/24?stale=true", 404, 200},
+		{"a missing revision", ada, "GET", "/v1/config?revision=77", 404, 200},
+		{"an existing object", ada, "GET", "/v1/config", 200, 200},
+		{"a wrong address", ada, "GET", "/v1/leases/10.67.9.999", 400, 400},
+		{"a wrong path", ada, "GET", "/v1/nothing", 404, 404},
+		{"a change", ada, "DELETE", "/v1/leases/10.67.9.9", 404, 404},
+		{"no login", n.client(t, ""), "GET", "/v1/leases/10.67.9.9", 401, 401},
 	} {
 		plain, want := ask(c.client, c.method, c.path, http.Header{})
-		if answer := plain.Header.Get("Port67-Missing"); plain.StatusCode != c.plain || answer != "" {
-			t.Errorf("%s without the header: got %d and %q, want %d and no header",
-				c.name, plain.StatusCode, answer, c.plain)
-		}
 		marked, got := ask(c.client, c.method, c.path, http.Header{"Port67-Missing": {"quiet"}})
-		if answer := marked.Header.Get("Port67-Missing"); marked.StatusCode != c.marked || answer != c.answer {
-			t.Errorf("%s with the header: got %d and %q, want %d and %q",
-				c.name, marked.StatusCode, answer, c.marked, c.answer)
+		if plain.StatusCode != c.plain || marked.StatusCode != c.marked {
+			t.Errorf("%s: got %d without the header and %d with it, want %d and %d",
+				c.name, plain.StatusCode, marked.StatusCode, c.plain, c.marked)
+		}
+		var body struct {
+			Code    int   `json:"code"`
+			Details []any `json:"details"`
+		}
+		err := json.Unmarshal([]byte(got), &body)
+		if c.marked != c.plain && (err != nil || body.Code != 5 || body.Details == nil) {
+			t.Errorf("%s: got %s, want the code 5 and a list of details", c.name, got)
 		}
 		if got != want {
 			t.Errorf("%s with the header: got %s, want %s", c.name, got, want)

@@ -73,10 +73,16 @@ export class Unanswered extends Error {
 }
 
 /**
- * missingHeader asks the node for the status 200 instead of 404, which the browser would log as an error. The
- * node marks such an answer with the same header (design/admin.md#missing-objects).
+ * missingHeader asks the node for the status 200 instead of 404, which the browser would log as an error
+ * (design/admin.md#missing-objects).
  */
 const missingHeader = "Port67-Missing";
+
+/**
+ * isNotFound reports whether the content of an answer is an error with the gRPC code NOT_FOUND.
+ * @type {(value: any) => boolean}
+ */
+const isNotFound = (value) => value?.code === 5 && Array.isArray(value.details);
 
 /**
  * exchange sends one request, and returns the status and the content of the answer.
@@ -88,7 +94,9 @@ const missingHeader = "Port67-Missing";
 export async function exchange(method, path, body, more) {
   const answer = await fetch(path, { method, body: body && JSON.stringify(body), ...more });
   const value = withLocalTimes(await answer.text(), parse);
-  if (answer.headers.has(missingHeader)) return { ok: false, status: 404, value };
+  if (method === "GET" && answer.status === 200 && isNotFound(value)) {
+    return { ok: false, status: 404, value };
+  }
   return { ok: answer.ok, status: answer.status, value };
 }
 

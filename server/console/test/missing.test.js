@@ -11,7 +11,7 @@ function emptyNode() {
   const message = "not found";
   fakeNode(({ path, headers }) => {
     if (headers.has("Port67-Missing")) {
-      return Response.json({ message }, { headers: { "Port67-Missing": "true" } });
+      return { code: 5, message, details: [] };
     }
     logged.push(path);
     return refusal(404, message);
@@ -49,4 +49,9 @@ test("the text needs one request", async () => {
 test("an outage does not count as a missing configuration", async () => {
   fakeNode(() => refusal(503, "no quorum"));
   await assert.rejects(currentText(), { status: 503 });
+});
+
+test("other answers with a code are data", async () => {
+  fakeNode(() => ({ code: 5, name: "name-servers" }));
+  assert.equal((await get("/v1/options")).code, 5);
 });
