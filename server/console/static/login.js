@@ -62,7 +62,7 @@ export async function endLogin() {
     return "";
   } catch (e) {
     if (!(e instanceof Refused && e.status === 409)) {
-      const words = "You are still logged in, because this node is not responding. Try again.";
+      const words = "You are still logged in, because this node did not respond to the logout. Try again.";
       throw new Error(words, { cause: e });
     }
     return (

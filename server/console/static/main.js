@@ -23,7 +23,7 @@ import { names } from "./names.js";
 import { nodes } from "./nodes.js";
 import { showDoubts, showNotice } from "./notice.js";
 import { overview } from "./overview.js";
-import { keep, renewAll } from "./refresh.js";
+import { holdAll, keep, renewAll } from "./refresh.js";
 import { reservations } from "./reservations.js";
 import { clearResults, clearSecrets, perform, report, reportError } from "./results.js";
 import { subnets } from "./subnets.js";
@@ -178,18 +178,17 @@ function rightsChanged() {
   report(`Your rights have changed. You now have the role ${word(me.role, "ROLE_")}${scope}.`);
 }
 
-/** @returns {Promise<import("./results.js").Result>} */
-async function logOut() {
-  session.abort(); // The node would refuse all requests that arrive after the logout.
-  nextPage();
-  const warning = await endLogin().catch((e) => {
-    enter({ ...me });
-    throw e;
+/**
+ * logOut holds the requests of the page, because the node would refuse those that arrive after the logout.
+ * @type {() => Promise<import("./results.js").Result>}
+ */
+const logOut = () =>
+  holdAll(async () => {
+    const warning = await endLogin();
+    forget();
+    showLogin();
+    return warning ? { words: warning, kind: "problem" } : { words: "You are logged out." };
   });
-  forget();
-  showLogin();
-  return warning ? { words: warning, kind: "problem" } : { words: "You are logged out." };
-}
 
 function askToLogOut() {
   if (!hasDraft()) return perform("Logging out…", logOut);

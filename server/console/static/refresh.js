@@ -32,6 +32,23 @@ export function renewAll() {
   for (const part of parts) part.look();
 }
 
+/** @type {Promise<unknown> | undefined} hold settles when the parts may send requests again. */
+let hold;
+
+/**
+ * holdAll aborts the requests of all parts, and delays further requests until work has ended. The parts keep
+ * their data and their doubts.
+ * @type {<T>(work: () => Promise<T>) => Promise<T>}
+ */
+export function holdAll(work) {
+  const result = work().finally(() => {
+    hold = undefined;
+  });
+  hold = result.catch(() => {}); // The caller receives the error.
+  renewAll();
+  return result;
+}
+
 /**
  * doubtAll greys all parts until each has loaded again.
  * @param {Error} error
@@ -92,6 +109,8 @@ export function keep(place, left, load, draw,
     if (slept && drawn) doubt(new Error("The browser has paused this page."));
     timer = setTimeout(overdue, patience + 2 * usual());
     try {
+      if (hold) await hold;
+      signal.throwIfAborted();
       const data = await load(signal);
       if (signal.aborted) return;
       durations = [...durations, Date.now() - begun].slice(-remembered);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import { get } from "../static/api.js";
-import { doubtAll, doubts, keep, renewAll } from "../static/refresh.js";
+import { doubtAll, doubts, holdAll, keep, renewAll } from "../static/refresh.js";
 import { after, fakeNode, never, pass, refusal } from "./fakes.js";
 
 let left = new AbortController();
@@ -127,4 +127,20 @@ test("a page that was left neither asks nor draws", async () => {
   left.abort();
   await pass(10_000);
   assert.deepEqual([part.drawn, doubts()], [[], []]);
+});
+
+test("grey data keeps its age during a hold, and is renewed after it", async () => {
+  const loaded = Date.now();
+  const part = kept(() => ({ n: 1 }));
+  await pass(500);
+  part.answer = () => refusal(503, "no quorum");
+  await pass(2000);
+  const { requests } = part;
+  const failure = assert.rejects(holdAll(() => after(6000).then(() => Promise.reject(new Error("failed")))));
+  part.answer = () => ({ n: 2 });
+  await pass(5000);
+  assert.deepEqual([part.grey, doubts()[0].since, part.requests], [true, loaded, requests]);
+  await pass(1100);
+  await failure;
+  assert.deepEqual([part.grey, part.drawn], [false, [1, 2]]);
 });
