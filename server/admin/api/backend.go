@@ -256,5 +256,15 @@ func (b Backend) SelfName() (name string) {
 			name = n.Name
 		}
 	})
-	return name
+	if name != "" {
+		return name
+	}
+	// After a restart without a quorum, only the status has the members from the unapplied log.
+	st := b.Cluster.Status()
+	for i := range st.Members {
+		if n := &st.Members[i].Node; n.ID == st.Self {
+			return n.Name
+		}
+	}
+	return ""
 }

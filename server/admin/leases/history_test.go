@@ -155,3 +155,17 @@ func TestListLeaseHistory_Refusals(t *testing.T) {
 	_, err := client.ListLeaseHistory(admintest.Deadline(t), &adminv1.ListLeaseHistoryRequest{Address: "10.67.1.5"})
 	admintest.WantCode(t, err, codes.FailedPrecondition)
 }
+
+// unapplied is a node that has restarted without a quorum, and has applied nothing yet.
+type unapplied struct{ *admintest.Cluster }
+
+func (unapplied) Read(f func(storage.View)) { f(storage.ViewOf(storage.New())) }
+
+func TestListLeaseHistory_NamesARestartedNode(t *testing.T) {
+	client := adminv1.NewLeaseServiceClient(admintest.Connect(t, unapplied{admintest.Sample(t)}))
+	resp, err := client.ListLeaseHistory(admintest.Deadline(t),
+		&adminv1.ListLeaseHistoryRequest{Address: "10.67.1.6"})
+	if err != nil || resp.GetNodeName() != "n1" {
+		t.Errorf("got the node %q and the error %v, want n1", resp.GetNodeName(), err)
+	}
+}
