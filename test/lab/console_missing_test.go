@@ -44,8 +44,8 @@ func TestConsole_MissingWithoutQuorum(t *testing.T) {
 		for _, address := range []string{"10.10.0.9", "2001:db8:10::9", "2001:db8:77::/56"} {
 			open("leases/"+address, "No client has this address.")
 		}
-		open("subnets/10.77.0.0/24", "The subnet 10.77.0.0/24 is not configured.")
-		open("map/10.77.0.0/24", "The subnet 10.77.0.0/24 is not configured.")
+		open("subnets/10.77.0.0/24", "subnet 10.77.0.0/24: not configured")
+		open("map/10.77.0.0/24", "subnet 10.77.0.0/24: not configured")
 	}
 	openAll()
 

@@ -98,7 +98,6 @@ subnets:
 		chromedp.WaitVisible(`//h1/span[text()="10.67.0.0/16"]`), chromedp.WaitVisible(`//h2[text()="Pools"]`))
 	b.do("open the map by name", script(`location.hash = "#/map/cameras"`),
 		chromedp.WaitVisible(`a[href="#/leases/10.70.0.10"]`))
-	b.log.provoke(refusalErrors(400, "/v1/subnets/camers"))
 	b.do("mistype a name", script(`location.hash = "#/map/camers"`))
-	b.see("use one of 10.70.0.0/24 (cameras)")
+	b.see("No subnet has the name “camers”.")
 }

@@ -24,6 +24,25 @@ function bitsOf(place) {
     : "";
 }
 
+const octet = /(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)/.source;
+const ipv4 = new RegExp(`^(::ffff:)?(?<address>${octet}(\\.${octet}){3})$`, "i");
+
+/**
+ * canonical returns an address or a prefix as the node writes it, or "" if a text is neither. A prefix with
+ * only one address counts as that address.
+ * @param {string} text
+ */
+export function canonical(text) {
+  const [, typed = "", length] = text.trim().match(/^([\da-f.:]+)(?:\/(\d+))?$/i) ?? [];
+  const address = typed.match(ipv4)?.groups?.address ?? URL.parse(`http://[${typed}]`)?.hostname.slice(1, -1);
+  if (!address) return "";
+  const whole = address.includes(":") ? "128" : "32";
+  return !length || length === whole ? address : `${address}/${length}`;
+}
+
+/** @param {string} text */
+export const isPrefix = (text) => text.includes("/") && canonical(text) !== "";
+
 /** @type {(outer: string, inner: string) => boolean} */
 export const contains = (outer, inner) => bitsOf(inner).startsWith(bitsOf(outer));
 

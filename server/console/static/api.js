@@ -174,6 +174,14 @@ export function query(values) {
   return parameters.size ? "?" + parameters : "";
 }
 
+/**
+ * pathOf returns the path of a lease or a subnet. The slash of a prefix stays as it is, because some proxies
+ * refuse %2F.
+ * @type {(collection: "leases" | "subnets", key: string) => string}
+ */
+export const pathOf = (collection, key) =>
+  `/v1/${collection}/${encodeURIComponent(key).replace(/%2F(?=\d+$)/, "/")}`;
+
 /** @type {(path: string, values?: Message, signal?: AbortSignal) => Promise<any>} */
 export const get = (path, values = {}, signal) => read("GET", path + query(values), undefined, signal);
 

@@ -1,6 +1,6 @@
 // Reserved addresses that their devices cannot get, and the statement that frees them: the old device is
 // gone.
-import { cluster, may } from "./api.js";
+import { cluster, may, pathOf } from "./api.js";
 import { ask } from "./dialog.js";
 import { capitalised } from "./doctor.js";
 import { el, fill } from "./dom.js";
@@ -168,7 +168,7 @@ export function freeButton(blocked) {
     const request = { force: true, without_nodes: values.without_nodes?.split(" ") };
     /** @type {(b: Blocked, dry: boolean) => Promise<unknown>} */
     const remove = (b, dry) =>
-      send.remove("/v1/leases/" + encodeURIComponent(b.address), {
+      send.remove(pathOf("leases", b.address), {
         ...request,
         expected_client: b.client,
         validate_only: dry,

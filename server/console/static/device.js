@@ -10,7 +10,7 @@ import { pageNamed } from "./find.js";
 import { keepHistory, rowMenu, statusOf } from "./leases.js";
 import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
-import { keep } from "./refresh.js";
+import { keep, rarely } from "./refresh.js";
 import { readableKey, relayValue } from "./relayids.js";
 import { reservationOf, reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
@@ -46,10 +46,11 @@ export function device(place, what, _, left) {
   fill(title, "Device / ", el("span.mono", {}, what));
   const body = el("div", {});
   place.append(body);
+  const matchingSubnets = rarely(async (signal) => subnetsWith(await allSubnets(signal), what));
   const load = async (/** @type {AbortSignal} */ signal) => {
     const answer = await get("/v1/devices", { search: what }, signal);
     if (answer.devices.length) return answer;
-    return { ...answer, page: await pageNamed(what), subnets: subnetsWith(await allSubnets(signal), what) };
+    return { ...answer, page: await pageNamed(what), subnets: await matchingSubnets(signal) };
   };
   /** @type {ReturnType<typeof pageOfDevice> | undefined} */
   let shown;

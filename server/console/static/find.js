@@ -43,7 +43,7 @@ async function choicesFor(text) {
 }
 
 /** @param {string} text */
-const fold = (text) => text.trim().normalize("NFKC").toLowerCase();
+export const fold = (text) => text.trim().normalize("NFKC").toLowerCase();
 
 /**
  * pageNamed returns the link to the only subnet or node that has a text as its name or prefix, or else as a

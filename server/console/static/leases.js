@@ -1,21 +1,23 @@
 // The lease search, and the page of one address with its history and actions.
-import { inRange } from "./addresses.js";
-import { all, get, known, orEmpty } from "./api.js";
+import { canonical } from "./addresses.js";
+import { all, get, hasStatus, pathOf } from "./api.js";
 import { answerOf, blocksOf, freeButton } from "./blocked.js";
 import { ask } from "./dialog.js";
-import { ago, count, el, facts, fill, many, person, span, word } from "./dom.js";
-import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
+import { ago, count, el, facts, fill, many, person, problem, span, word } from "./dom.js";
+import { deviceOf, leasesOf, pageOf, pageOfSubnet } from "./links.js";
+import { addressLoader } from "./lookup.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
 import { relayValue } from "./relayids.js";
 import { change, clientOf, end, reservationOf, reserve } from "./reservations.js";
 import { mayAt, mayChangeReservation } from "./rights.js";
-import { allSubnets, lister, search, searchField, subnetChoice } from "./search.js";
+import { lister, search, searchField, subnetChoice } from "./search.js";
 import { keepTable, table } from "./table.js";
 import { when } from "./times.js";
-import { view } from "./view.js";
+import { showRefusal, view } from "./view.js";
 
 /** @typedef {import("./api.js").Message} Message */
+/** @typedef {import("./lookup.js").Address} Address */
 
 const families = { ADDRESS_FAMILY_IPV4: "IPv4", ADDRESS_FAMILY_IPV6: "IPv6" };
 const statuses = ["bound", "offered", "released", "expired", "declined"];
@@ -53,11 +55,23 @@ export function leases(place, _, parameters, left) {
 /** @type {(text?: string) => unknown} */
 const clipped = (text) => text && el("span.clipped", { title: text }, text);
 
+/** nobody is the client key of an address that was taken out of service while no client had it. */
+const nobody = "id:00666f756e6420696e20757365";
+
+/**
+ * keyOf returns the client key of a lease or an event, or "" if it has no client.
+ * @type {(l: Message) => string}
+ */
+const keyOf = (l) => (l.client === nobody ? "" : l.client);
+
+/** @type {(id: string | undefined, text?: string) => unknown} */
+const deviceLink = (id, text = id) => id && el("a.mono", { href: deviceOf(id) }, text);
+
 /**
  * cardOf returns the best identifier of the client of a lease.
  * @type {(l: Message) => string}
  */
-const cardOf = (l) => l.hardware_address || l.guid || l.client;
+const cardOf = (l) => l.hardware_address || l.guid || keyOf(l);
 
 // Each column of the list has a title, the field by which the node sorts it, and its cell.
 /** @type {[string, string, (l: Message) => unknown][]} */
@@ -73,7 +87,7 @@ const columns = [
     "Hardware address",
     "hardware_address",
     (l) => [
-      el("a.mono", { href: deviceOf(cardOf(l)) }, cardOf(l)),
+      deviceLink(cardOf(l)),
       l.vendor_class && el("div.faint", {}, clipped(l.vendor_class)),
     ],
   ],
@@ -165,33 +179,34 @@ export function statusOf(l) {
  */
 export function lease(place, what, _, left) {
   fill(place.children[0], el("a", { href: "#/leases" }, "Leases"), " / ", el("span.mono", {}, what));
-  const [exclusion, body, history] = [el("div", {}), el("div", {}), el("div", {})];
-  place.append(exclusion, body, history);
-  const load = (/** @type {AbortSignal} */ signal) =>
-    Promise.all([
-      orEmpty(known("/v1/leases/" + encodeURIComponent(what), {}, signal)),
-      known("/v1/reservations", { search: what }, signal),
-    ]);
-  view(body, left, load, ([{ lease: l, last_message: heard }, { reservations }]) => {
-    const r = reservations.find((/** @type {Message} */ r) => r.address === what || r.prefix === what);
-    return [
-      blocksOf(r).map((b) => el("div.problem", {}, el("p", {}, answerOf(b)), freeButton([b]))),
-      heard && el("p", {}, el("strong", {}, heard.summary)),
-      l || r ? factsOf(what, l, r) : el("p.faint", {}, unused),
-      actions(l?.address ?? what, l, r),
-    ];
-  });
-  keepHistory(history, left, { address: what });
-  // This part is separate, because a site can have thousands of subnets.
-  view(exclusion, left, allSubnets,
-    (subnets) => {
-      const range = subnets.flatMap((s) => s.exclude).find((range) => inRange(range, what));
-      return (
-        range &&
-        el("p.warn", {}, `The pools exclude ${range}, so a device may have this address without a lease.`)
-      );
-    },
-    { every: 10_000 });
+  const address = canonical(what);
+  if (!address) {
+    place.append(problem(`“${what}” is neither an address nor a prefix: use the form 10.67.0.100.`));
+    return;
+  }
+  const body = el("div", {});
+  const history = el("div", {});
+  place.append(body, history);
+  view(body, left, addressLoader(address), (found) => sectionsOf(address, found));
+  // The body shows the refusal of a wrong address.
+  keepHistory(history, left, { address }, { failed: (e) => hasStatus(e, 400) || showRefusal(history)(e) });
+}
+
+/** @type {(address: string, found: Address) => unknown} */
+function sectionsOf(address, found) {
+  const { lease: l, reservation: r, heard, exclusion, containsLeases } = found;
+  if (containsLeases && !r) {
+    return el("p", {}, "Clients have or had parts of this prefix. ",
+      el("a", { href: leasesOf(address) }, "Show their leases"));
+  }
+  return [
+    exclusion &&
+      el("p.warn", {}, `The pools exclude ${exclusion}, so a device may have this address without a lease.`),
+    blocksOf(r).map((b) => el("div.problem", {}, el("p", {}, answerOf(b)), freeButton([b]))),
+    heard && el("p", {}, el("strong", {}, heard.summary)),
+    l || r ? factsOf(address, l, r) : el("p.faint", {}, unused),
+    actions(l?.address ?? address, found),
+  ];
 }
 
 const unused = "No client has this address.";
@@ -199,31 +214,31 @@ const unused = "No client has this address.";
 /** @type {(time?: string) => unknown} */
 const both = (time) => time && [ago(time), el("span.faint", {}, ` · ${when(time)}`)];
 
-/** @type {(what: string, l?: Message, r?: Message) => HTMLElement} */
-function factsOf(what, l, r) {
+/** @type {(address: string, l?: Message, r?: Message) => HTMLElement} */
+function factsOf(address, l, r) {
   const reserved = [
     "Reserved for",
     r && [el("span.mono", {}, clientOf(r)), r.hostname && ` · ${r.hostname}`],
   ];
-  if (!l) return facts([["Status", unused], reserved]);
+  const unit = l?.address ?? (r?.address === address ? address : r?.prefix);
+  const prefix = ["Prefix", unit !== address && el("a.mono", { href: pageOf(unit) }, unit)];
+  if (!l) return facts([["Status", unused], prefix, reserved]);
+  const key = keyOf(l);
   return facts([
     ["Status", statusOf(l)],
     ["Name", l.device_name],
-    [
-      "Hardware address",
-      l.hardware_address && el("a.mono", { href: deviceOf(l.hardware_address) }, l.hardware_address),
-    ],
-    ["GUID", l.guid && el("a.mono", { href: deviceOf(l.guid) }, l.guid)],
+    ["Hardware address", deviceLink(l.hardware_address)],
+    ["GUID", deviceLink(l.guid)],
     ["Vendor class", l.vendor_class],
-    ["Prefix", l.address !== what && el("a.mono", { href: pageOf(l.address) }, l.address)],
-    ["Client", !l.client.startsWith("hw:") && el("a.mono", { href: deviceOf(l.client) }, l.client)],
+    prefix,
+    ["Client", !key.startsWith("hw:") && deviceLink(key)],
     reserved,
     ["Circuit", relayValue(l.circuit_id)],
     ["Remote ID", relayValue(l.remote_id)],
     ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
     ["Since", both(l.start_time)],
-    ["Last message", both(l.last_time)],
-    ["Lease time", l.lease_time && span(l.lease_time)],
+    ["Last change", key && both(l.last_time)],
+    ["Lease time", key && l.lease_time && span(l.lease_time)],
     ["Lease ends", both(l.end_time)],
     [
       manual("operations/leases.md#lease-time-and-booking", "Booked until"),
@@ -235,12 +250,13 @@ function factsOf(what, l, r) {
 
 /**
  * leaseActions returns the actions on an address that the user's role allows, as pairs of title and function.
- * Each action asks for confirmation. l is the lease, if there is one.
- * @type {(address: string, l: Message | undefined, reserved: unknown) => import("./menu.js").Item[]}
+ * Each action asks for confirmation. l is the lease, if there is one. inPool matters only without a lease.
+ * @type {(address: string, l: Message | undefined, reserved: unknown, inPool?: boolean) =>
+ *   import("./menu.js").Item[]}
  */
-export function leaseActions(address, l, reserved) {
-  const at = "/v1/leases/" + encodeURIComponent(address);
-  const holder = l && (l.device_name || l.hardware_address || l.client);
+export function leaseActions(address, l, reserved, inPool) {
+  const at = pathOf("leases", address);
+  const holder = l && (l.device_name || l.hardware_address || keyOf(l));
   const prefix = address.includes("/");
   // The rights for a delegated prefix are those for its subnet.
   const place = (prefix && l?.subnet) || address;
@@ -248,6 +264,7 @@ export function leaseActions(address, l, reserved) {
   const declined = l?.status === "LEASE_STATUS_DECLINED";
   // still booked for its last client
   const booked = l && !bound && !declined && Date.parse(l.reusable_time) > Date.now();
+  const available = !declined && !booked && (l || reserved || inPool);
   const guard = { expected_client: l?.client || undefined };
   /** @type {import("./menu.js").Item[]} */
   const items = [];
@@ -268,7 +285,7 @@ export function leaseActions(address, l, reserved) {
           `address until it renews.`),
       (_, send) => send.post(at + ":release", guard).then(() => `${address} was released.`));
   }
-  if (!prefix && !declined && !booked) {
+  if (address.includes(":") ? bound && !prefix : available) {
     offer("Quarantine",
       `Take ${address} out of service?`,
       el("p", {},
@@ -288,7 +305,8 @@ export function leaseActions(address, l, reserved) {
     offer("Delete",
       `Delete the lease of ${address}?`,
       [
-        el("p", {}, `The cluster forgets that ${holder} had this address. The history is kept.`),
+        el("p", {}, holder && `The cluster forgets that ${holder} had this address. `,
+          "The history is kept."),
         el("label", {},
           el("input.check", { type: "checkbox", name: "force", value: "true" }),
           "Delete it even if the address is still booked. The device must be switched off, otherwise two " +
@@ -300,25 +318,29 @@ export function leaseActions(address, l, reserved) {
   return items;
 }
 
-/** @type {(address: string, l?: Message, r?: any) => HTMLElement} */
-function actions(address, l, r) {
+/** @type {(address: string, found: Address) => HTMLElement} */
+function actions(address, { lease: l, reservation: r, inPool }) {
+  const device = l && (l.hardware_address || keyOf(l));
   return el("div.row", {},
-    leaseActions(address, l, r).map(([title, act, grave]) =>
+    leaseActions(address, l, r, inPool).map(([title, act, grave]) =>
       el(grave ? "button.grave" : "button", { onclick: act }, title)),
     r &&
       mayChangeReservation(r) && [
         el("button", { onclick: () => change(r) }, "Change reservation"),
         el("button", { onclick: () => end(r) }, "Delete reservation"),
       ],
-    l?.client && el("a", { href: deviceOf(l.hardware_address || l.client) }, "Device details"));
+    device && el("a", { href: deviceOf(device) }, "Device details"));
 }
 
 /**
  * keepHistory keeps place filled with the history of an address or a client, from this node's journal.
- * @type {(place: Element, left: AbortSignal, whose: {address?: string, client?: string}) => unknown}
+ * @type {(place: Element, left: AbortSignal, whose: {address?: string, client?: string},
+ *   pace?: import("./refresh.js").Pace) => unknown}
  */
-export const keepHistory = (place, left, whose) =>
-  view(place, left, lister("/v1/leases:history", "events", whose, 100), (list) => historyOf(whose, list));
+export const keepHistory = (place, left, whose, pace) =>
+  view(place, left, lister("/v1/leases:history", "events", whose, 100),
+    (list) => historyOf(whose, list),
+    pace);
 
 /**
  * historyOf shows a history with a heading. Without events, it returns one sentence.
@@ -350,7 +372,7 @@ function historyOf(whose, { items, rest, gaps, begin_time: since, node_name: nod
           el("span.tight", { "data-sort": Date.parse(e.time) }, when(e.time)),
           word(e.kind, "LEASE_EVENT_KIND_"),
           whose.address
-            ? el("a.mono", { href: deviceOf(e.client) }, e.hardware_address || e.client)
+            ? deviceLink(keyOf(e) || e.hardware_address, e.hardware_address || e.client)
             : el("a.mono", { href: pageOf(e.address) }, e.address),
           e.hostname,
           clipped(e.vendor_class),

@@ -2,7 +2,7 @@
 import { all, get } from "./api.js";
 import { el, fill, word } from "./dom.js";
 import { leasesOf, pageOfSubnet } from "./links.js";
-import { loadSubnet } from "./search.js";
+import { subnetLoader } from "./lookup.js";
 import { view } from "./view.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -26,8 +26,9 @@ function bounds(range) {
 export function map(place, name, parameters, left) {
   const body = el("div", {});
   place.append(body);
+  const loadSubnet = subnetLoader(name);
   view(body, left,
-    (signal) => load(name, parameters.get("from"), signal),
+    async (signal) => load(await loadSubnet(signal), parameters.get("from"), signal),
     (data) => {
       const { prefix } = data.subnet;
       if (!data.shown) return location.replace(leasesOf(prefix)); // An IPv6 subnet has too many addresses.
@@ -44,17 +45,16 @@ export function map(place, name, parameters, left) {
 
 /**
  * load returns a subnet, and the block that contains the address from.
- * @param {string} name the prefix or the name of the subnet
+ * @param {Subnet} subnet
  * @param {string | null} from
  * @param {AbortSignal} signal
  * @returns {Promise<{subnet: Subnet, shown?: Block}>}
  */
-async function load(name, from, signal) {
-  const subnet = await loadSubnet(name, signal);
+async function load(subnet, from, signal) {
   if (subnet.prefix.includes(":")) return { subnet };
   const [address, length] = subnet.prefix.split("/");
   const begin = number(address);
-  const end = begin + 2 ** (32 - length) - 1;
+  const end = begin + 2 ** (32 - Number(length)) - 1;
   const wanted = number(from ?? subnet.pools[0]?.range.split("-")[0] ?? address) || begin;
   const inside = Math.min(Math.max(wanted, begin), end);
   const first = inside - (inside % block);

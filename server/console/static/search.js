@@ -1,5 +1,5 @@
 // Lists that the node searches.
-import { all, get, orEmpty, query, Refused } from "./api.js";
+import { all, get, query } from "./api.js";
 import { el, fill } from "./dom.js";
 import { foldFilters } from "./fold.js";
 import { keep } from "./refresh.js";
@@ -95,16 +95,6 @@ export function lister(path, name, values, size = 5000) {
 
 /** @type {(signal?: AbortSignal) => Promise<Message[]>} */
 export const allSubnets = (signal) => all("/v1/subnets", "subnets", { stale: true }, signal);
-
-/**
- * loadSubnet returns the subnet with a prefix or a name, and throws if the subnet is not configured.
- * @type {(name: string, signal?: AbortSignal) => Promise<any>}
- */
-export async function loadSubnet(name, signal) {
-  const { subnet } = await orEmpty(get("/v1/subnets/" + encodeURIComponent(name), { stale: true }, signal));
-  if (!subnet) throw new Refused(404, { message: `The subnet ${name} is not configured.` });
-  return subnet;
-}
 
 /** @type {(chosen: string | null, none: string, subnets: Message[]) => HTMLElement[]} */
 export function subnetOptions(chosen, none, subnets) {

@@ -1,5 +1,5 @@
 // Forms that add and change subnets and pools by editing the text of the configuration.
-import { consult, get } from "./api.js";
+import { consult, get, pathOf } from "./api.js";
 import { currentText } from "./changedlines.js";
 import { fileName } from "./configuration.js";
 import { ask } from "./dialog.js";
@@ -141,7 +141,7 @@ export const changeGlobalOptions = (ipv6) =>
  * @type {(prefix: string, fixed?: string[]) => Promise<Message>}
  */
 async function subnetForm(prefix, fixed) {
-  const [{ subnet: s }, known] = await Promise.all([get("/v1/subnets/" + prefix), optionsOf(prefix)]);
+  const [{ subnet: s }, known] = await Promise.all([get(pathOf("subnets", prefix)), optionsOf(prefix)]);
   const own = (/** @type {Message[]} */ list) => list.filter((v) => v.source === `subnet ${s.prefix}`);
   // An option whose value depends on classes does not fit into the field for a list of addresses.
   fixed ??= ownFields.filter((name) => !known.options.find((o) => o.name === name)?.value.includes("{"));
@@ -245,7 +245,7 @@ function onlyChanged(body, before, values) {
  * @type {(prefix: string, range?: string) => Promise<Message>}
  */
 async function poolForm(prefix, range) {
-  const [own, { subnet }] = await Promise.all([optionsOf(prefix, range), get("/v1/subnets/" + prefix)]);
+  const [own, { subnet }] = await Promise.all([optionsOf(prefix, range), get(pathOf("subnets", prefix))]);
   const pool = subnet.pools.find((/** @type {Message} */ p) => p.range === range);
   return {
     known: { ...own, inherited: subnet.settings },

@@ -1,11 +1,12 @@
 // The list of subnets, and the page of one subnet with its usage graphs, settings and reservations.
-import { get, may } from "./api.js";
+import { get, may, pathOf } from "./api.js";
 import { count, el, facts, fill, many, span, svg } from "./dom.js";
 import { devicesOf, go, leasesOf, pageOfSubnet } from "./links.js";
+import { subnetLoader } from "./lookup.js";
 import { menu } from "./menu.js";
 import { reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
-import { allSubnets, lister, loadSubnet } from "./search.js";
+import { allSubnets, lister } from "./search.js";
 import { deletePool, deleteSubnet } from "./subnetdeletion.js";
 import { addSubnet, changeGlobalOptions, changePool, changeSubnet } from "./subnetforms.js";
 import { dense, table } from "./table.js";
@@ -89,11 +90,14 @@ function subnetPage(place, name, parameters, left) {
     document.title = `${text} · Port67`;
   };
   entitle(name);
-  const reservations = lister("/v1/reservations", "reservations", { subnet: name, stale: true });
+  const loadSubnet = subnetLoader(name);
+  /** @type {ReturnType<typeof lister> | undefined} */
+  let reservations;
   const load = async (/** @type {AbortSignal} */ signal) => {
-    const subnet = await loadSubnet(name, signal);
+    const subnet = await loadSubnet(signal);
+    reservations ??= lister("/v1/reservations", "reservations", { subnet: subnet.prefix, stale: true });
     const [usage, reserved] = await Promise.all([
-      get(`/v1/subnets/${subnet.prefix}:usage`, {}, signal),
+      get(pathOf("subnets", subnet.prefix) + ":usage", {}, signal),
       reservations(signal),
     ]);
     return { subnet, usage, reserved };
