@@ -167,9 +167,16 @@ function enter(user) {
   header.hidden = false;
   session.abort();
   session = new AbortController();
-  keepTopBar(session.signal, { expired: showLogin, rightsChanged });
+  keepTopBar(session.signal, { expired: showLogin, loginChanged, rightsChanged });
   show();
   resumeDialogs(sameUser);
+}
+
+/** @param {import("./api.js").Message} user */
+function loginChanged(user) {
+  clearResults();
+  enter(user);
+  report(`The login of this browser has changed. You are now logged in as ${me.name}.`);
 }
 
 function rightsChanged() {

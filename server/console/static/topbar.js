@@ -37,9 +37,9 @@ function briefOf(margin) {
 /**
  * keepTopBar keeps the top bar current until left is aborted.
  * @param {AbortSignal} left
- * @param {{expired: () => void, rightsChanged: () => void}} on
+ * @param {{expired: () => void, loginChanged: (user: Message) => void, rightsChanged: () => void}} on
  */
-export function keepTopBar(left, { expired, rightsChanged }) {
+export function keepTopBar(left, { expired, loginChanged, rightsChanged }) {
   const margin = part("#margin");
   let condition = "quorum"; // The first requests of a page assume a quorum.
   const enter = (/** @type {string} */ now) => {
@@ -80,6 +80,8 @@ export function keepTopBar(left, { expired, rightsChanged }) {
   const grey = () => critical.classList.toggle("old", true); // The margin gives the reason.
   keep(critical, left, load,
     ([{ alarms }, user]) => {
+      // All tabs share the cookie.
+      if (user.name !== me.name || user.auth_method !== me.auth_method) return loginChanged(user);
       const before = rights();
       critical.classList.remove("old");
       showCritical(alarms);
