@@ -181,8 +181,8 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 	a, _ := book.Account(t.Account)
 	if !ok && s.behind() {
 		return c, api.ErrReason(codes.Unavailable, api.ReasonNoQuorum,
-			what+": unknown to this node, which has not "+
-				"caught up with the cluster yet: try again, or ask another node; "+accounts.ViewRemedy)
+			"this node cannot check your login, token or certificate, because it has not caught up with the "+
+				"cluster yet: try again, or ask another node; "+accounts.ViewRemedy)
 	}
 	left := s.backend.TimeLeft(&t)
 	if ok { // A call with an expired token also shows that the token is in use.

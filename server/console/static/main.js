@@ -1,6 +1,6 @@
 // The application frame: routing between the pages, and between the console and its login page.
 import { accounts, ownPassword } from "./accounts.js";
-import { get, may, me } from "./api.js";
+import { get, hasStatus, may, me } from "./api.js";
 import { audit } from "./audit.js";
 import { configuration, forget, hasDraft } from "./configuration.js";
 import { device } from "./device.js";
@@ -144,7 +144,12 @@ function identify(cookieDeleted = false) {
     // An expired cookie takes precedence over the browser's client certificate.
     endLogin().then(() => identify(true), showLogin);
   };
-  keep(content, nextPage(), (signal) => get("/session", {}, signal), proceed, { every: 1000 });
+  const leave = el("button", { onclick: askToLogOut }, "Log out");
+  // A node that has restarted without a quorum cannot check the login, but it can delete the cookie.
+  const failed = (/** @type {Error} */ error) => {
+    if (hasStatus(error, 503) && !leave.isConnected) fill(content, leave);
+  };
+  keep(content, nextPage(), (signal) => get("/session", {}, signal), proceed, { every: 1000, failed });
 }
 
 /** @param {import("./api.js").Message} user */

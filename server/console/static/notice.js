@@ -57,8 +57,8 @@ export function showDoubts() {
       .replace(/\.?$/, "."));
   write(age, [old, missing, "The page keeps trying."].filter(Boolean).join(" "));
   /** @type {Message[]} */
-  const others = error instanceof Refused ? [] : (cluster.status?.nodes ?? []);
-  const links = others
+  const nodes = cluster.status?.nodes ?? [];
+  const links = nodes
     .filter((n) => !n.self && n.admin_address)
     .map((n) => [" ", el("a", { href: `https://${n.admin_address}/${location.hash}` }, n.name)]);
   const line = el("p", {}, links.length > 0 && ["This page on another node:", links]);
