@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"path/filepath"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -81,8 +82,16 @@ func TestConsole_Dialogs(t *testing.T) {
 	b.submit("Discard")
 }
 
-// TestConsole_TopBar checks that the top bar tells a lost quorum from other failures, and that a user learns
-// of changed rights.
+// restartedScript answers all requests except for logins with the status 503 while window.restarted is true.
+const restartedScript = `(() => {
+  const original = window.fetch;
+  window.fetch = async (url, options) => window.restarted && options?.method !== "POST"
+    ? Response.json({message: "not caught up", details: [{reason: "NO_QUORUM"}]}, {status: 503})
+    : original(url, options);
+})()`
+
+// TestConsole_TopBar checks that the top bar tells a lost quorum from other failures, that a user learns of
+// changed rights and of a changed login, and that a failed logout leaves old data grey.
 //
 //lab:heavy
 func TestConsole_TopBar(t *testing.T) {
@@ -109,6 +118,35 @@ func TestConsole_TopBar(t *testing.T) {
 	b.logIn(r.Node(1), "ada", colleaguePassword)
 	b.see("Leases per second")
 	b.visit("accounts", "New account…")
+
+	// Another tab logs in as somebody else.
+	b.ctl("user", "add", "bob", "--role", "viewer", "--password-file", filepath.Join(r.Dir(), "password"))
+	b.run(`void fetch("/session", {method: "POST",
+		body: JSON.stringify({name: "bob", password: "` + colleaguePassword + `"})})`)
+	b.reads("#results", "You are now logged in as bob.")
+	b.reads("#who", "bob")
+
+	b.visit("leases/10.70.0.100", "No client has this address.")
+	b.run(restartedScript)
+	b.run(`window.restarted = true`)
+	const grey = `text("main .stale").includes("No client") && text("#doubts").includes("grey data is from")`
+	b.until(grey)
+	b.do("open the account's menu", click(`//*[@id="who"]//button`))
+	b.press("Log out")
+	b.reads("#results", "You are still logged in")
+	b.until(grey)
+
+	// A page that cannot learn who is logged in still offers the logout.
+	b.run(`window.restarted = false`)
+	b.do("open the account's menu", click(`//*[@id="who"]//button`))
+	b.press("Log out")
+	b.see("You are logged out.")
+	b.run(`window.restarted = true`)
+	b.do("log in", chromedp.SendKeys("[name=name]", "ada"), chromedp.SendKeys("[name=password]", colleaguePassword))
+	b.press("Log in")
+	b.reads("#page", "Log out")
+	b.run(`window.restarted = false; document.querySelector("#page button").click()`)
+	b.see("You are logged out.")
 }
 
 // TestConsole_Absent opens the pages of things that do not exist, which must cause no error in the browser's
@@ -116,7 +154,8 @@ func TestConsole_TopBar(t *testing.T) {
 //
 //lab:heavy
 func TestConsole_Absent(t *testing.T) {
-	r := newBareRig(t, Options{Nodes: 1, Config: colleaguesConfig})
+	const delegating = "  - {prefix: 2001:db8:71::/64, pools: [{range: 2001:db8:7000::/48, length: 56}]}\n"
+	r := newBareRig(t, Options{Nodes: 1, Config: colleaguesConfig + delegating})
 	b := colleague(r, "ada")
 	b.ctl("reservation", "add", "--address", "10.70.0.17", "--circuit-id", "Gi1/0/7")
 	b.logIn(r.Node(1), "ada", colleaguePassword)
@@ -124,6 +163,19 @@ func TestConsole_Absent(t *testing.T) {
 	for _, address := range []string{"10.70.0.100", "2001:db8:70::5", "2001:db8:1000::/56"} {
 		b.anew("leases/"+address, "No client has this address.")
 	}
+	for _, text := range []string{"10.70.0.999", ".."} {
+		b.anew("leases/"+text, "is neither an address nor a prefix")
+	}
+	b.ctl("reservation", "add", "--address", "2001:db8:71::50", "--client-id", "duid:00030001026700000a01")
+	b.anew("leases/2001:DB8:71:0::50", "Delete reservation")
+	b.ctl("reservation", "add", "--subnet", "2001:db8:71::/64", "--prefix", "2001:db8:7000:ab00::/56",
+		"--client-id", "duid:00030001026700000a02")
+	b.anew("leases/2001:db8:7000:ab12::1", "Prefix2001:db8:7000:ab00::/56")
+	b.anew("subnets/Nope", "No subnet has the name “Nope”.")
+	b.ctl("lease", "quarantine", "10.70.0.100")
+	b.anew("leases/10.70.0.100/32", "End quarantine")
+	b.reads("main", "declined")
+	b.until(`text("main").includes("Event") && !/id:00|Prefix|Lease time|Device details/.test(text("main"))`)
 	b.visit("subnets/2001:db8:70::/64", "Change subnet…")
 	b.ctl("subnet", "delete", "2001:db8:70::/64", "--yes")
 	b.reads("main", "not configured")
