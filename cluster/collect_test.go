@@ -2,9 +2,36 @@ package cluster
 
 import (
 	"testing"
+	"time"
 
 	"port67/storage"
+	"port67/test/testenv"
 )
+
+func TestWaitNextEntry(t *testing.T) {
+	for name, c := range map[string]struct {
+		behind           bool
+		previous, queued int
+		want             time.Duration
+	}{
+		"few clients":            {previous: 4, want: entryEvery / 4},
+		"many clients":           {previous: crowd, want: entryEvery},
+		"messages wait":          {behind: true, queued: crowdBehind - 1, want: entryEveryBehind},
+		"many commands wait too": {behind: true, previous: crowd, queued: crowdBehind, want: entryEvery},
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			pr := &proposer{queue: make(chan *proposal, c.queued), behind: func() bool { return c.behind }}
+			for range c.queued {
+				pr.queue <- new(proposal)
+			}
+			last := time.Now()
+			pr.waitNextEntry(t.Context(), last, c.previous)
+			if got := time.Since(last); got != c.want {
+				t.Errorf("%s: the next entry starts after %v, want %v", name, got, c.want)
+			}
+		})
+	}
+}
 
 // After a failover on a long line, new proposals keep arriving. Those that the dead leader has left
 // unanswered must not wait behind them, because their clients would have to retransmit.

@@ -22,6 +22,7 @@
 //	force.go             the addresses that the leader frees once every member has confirmed
 //	authority.go           the replacement of the certificate authority; renewals on request
 //	propose.go forward.go  proposer: commits commands on the leader, or forwards them to the leader
+//	submit.go              proposals for which no goroutine waits
 //	replica.go             replica: this node's copy of the state
 //	                       stateComparison: compares the state with those of the other nodes
 //	raft.go           raftNode: the Raft library and its settings; snapshotter: takes snapshots

@@ -28,7 +28,7 @@ const (
 )
 
 // standby holds the messages that other nodes should answer. It only saves work: a message that it does not
-// hold, or that no node answers in time, goes through Serve4 or Serve6.
+// hold, or that no node answers in time, goes through Begin4 or Begin6.
 type standby struct {
 	mu      sync.Mutex
 	paths   *fifomap.Map[origin, dhcp.Path] // from the last full decision to wait

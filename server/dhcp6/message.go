@@ -11,6 +11,7 @@
 //	holdback.go                     the short answers that a node without a quorum leaves to others
 //	reply.go options.go message.go  the reply
 //	template.go                     the values for its templates
+//	scratch.go                      reusable memory for a Decision and its reply
 //
 // This package is pure.
 package dhcp6

@@ -45,6 +45,33 @@ func TestBalancer_Handover(t *testing.T) {
 	}
 }
 
+// A queue at any node counts, but only until that node reports none, or its report is outdated.
+func TestBalancer_Queues(t *testing.T) {
+	const outdated = reportIntervals * BalanceInterval
+	for name, c := range map[string]struct {
+		own, other, age time.Duration
+		want            bool
+	}{
+		"no queue":           {own: calmDelay, other: calmDelay},
+		"at this node":       {own: busyDelay, want: true},
+		"at another node":    {other: busyDelay, want: true},
+		"an outdated report": {other: busyDelay, age: outdated},
+	} {
+		b := NewBalancer("n1", BalanceInterval, 1)
+		now := time.Unix(1_000_000, 0)
+		b.Observe("n3", now.Add(-c.own), now)
+		now = now.Add(BalanceInterval)
+		b.Observe("n3", now, now)
+		b.Reported("n2", Load{Delay: c.other}, now.Add(-c.age))
+		if got := b.Queues(now); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+		if b.Queues(now.Add(outdated)) {
+			t.Errorf("%s: a queue is still reported after the last message", name)
+		}
+	}
+}
+
 func TestBalancer_ShareFollowsTheNumberOfNodes(t *testing.T) {
 	for nodes, want := range map[int]dhcp.Handover{2: 160, 3: 192, 5: 218} {
 		b, now := NewBalancer("n1", BalanceInterval, 1), time.Unix(1_000_000, 0)
