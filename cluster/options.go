@@ -115,7 +115,7 @@ type Options struct {
 	OnLoad func(from storage.NodeID, l Load)
 	// Busy reports whether the cluster is short of processor time; nil: never. It must not block.
 	Busy func() bool
-	// Behind reports whether messages of clients wait for the processor of a node; nil: never. It must not block.
+	// Behind reports whether messages of clients wait for a node's processor; nil: never. It must not block.
 	Behind func() bool
 	// Condition returns the findings about this node's way to its clients; nil: none. It must not block.
 	Condition func() condition.Member

@@ -16,7 +16,8 @@ import (
 type Pending interface {
 	// Proposal returns the command, and the time for which the exchange may still wait for its result.
 	Proposal() (c storage.Command, within time.Duration)
-	// Store records the result, or an error of Proposer.Propose. It does not block, and any goroutine may call it.
+	// Store records the result, or an error of Proposer.Propose. It does not block, and any goroutine may
+	// call it.
 	Store(storage.Result, error)
 	// Finish runs the remaining steps, and returns the outcome.
 	Finish(context.Context) outcome.Outcome

@@ -15,7 +15,7 @@ func TestLeases_P13_LinkRemovedMeanwhile(t *testing.T) {
 		}}}
 		d.query = &Query{Type: message}
 		out := ReplyResult{Message: Message{Type: Reply}}
-		if d.leases(&out, nil); out.Type != 0 {
+		if d.leases(&out, nil, new(Scratch)); out.Type != 0 {
 			t.Errorf("%v: got a reply with %+v, want none", message, out.IAs)
 		}
 	}
