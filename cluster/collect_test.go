@@ -9,6 +9,7 @@ import (
 )
 
 func TestWaitNextEntry(t *testing.T) {
+	const arrival = 5 * time.Millisecond // of the queued commands
 	for name, c := range map[string]struct {
 		behind           bool
 		previous, queued int
@@ -17,14 +18,20 @@ func TestWaitNextEntry(t *testing.T) {
 		"few clients":            {previous: 4, want: entryEvery / 4},
 		"many clients":           {previous: crowd, want: entryEvery},
 		"messages wait":          {behind: true, queued: crowdBehind - 1, want: entryEveryBehind},
-		"many commands wait too": {behind: true, previous: crowd, queued: crowdBehind, want: entryEvery},
+		"many commands wait too": {behind: true, previous: crowd, queued: crowdBehind, want: arrival},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
-			pr := &proposer{queue: make(chan *proposal, c.queued), behind: func() bool { return c.behind }}
-			for range c.queued {
-				pr.queue <- new(proposal)
+			pr := &proposer{
+				queue:   make(chan *proposal, crowdBehind),
+				crowded: make(chan struct{}, 1),
+				behind:  func() bool { return c.behind },
 			}
 			last := time.Now()
+			time.AfterFunc(arrival, func() {
+				for range c.queued {
+					pr.push(new(proposal))
+				}
+			})
 			pr.waitNextEntry(t.Context(), last, c.previous)
 			if got := time.Since(last); got != c.want {
 				t.Errorf("%s: the next entry starts after %v, want %v", name, got, c.want)

@@ -97,6 +97,7 @@ type proposer struct {
 	extendAfter time.Duration   // the time for which extensions are collected
 
 	queue       chan *proposal   // proposals that no attempt has taken yet; at most queueMax
+	crowded     chan struct{}    // signals that queue has had crowdBehind proposals; capacity 1
 	forwards    chan struct{}    // semaphore for the batches in flight to the leader
 	returned    chan []*proposal // forwarded proposals that have to be retried
 	extensions  *extensionQueue
@@ -120,6 +121,7 @@ func newProposer(n *Node) *proposer {
 		extendAfter: n.timing.Extend,
 
 		queue:       make(chan *proposal, queueMax),
+		crowded:     make(chan struct{}, 1),
 		forwards:    make(chan struct{}, forwardsMax),
 		returned:    make(chan []*proposal, forwardsMax),
 		extensions:  newExtensionQueue(),
@@ -219,12 +221,26 @@ func (pr *proposer) enqueue(ctx context.Context, c storage.Command, here bool) (
 		forwarded: here,
 		done:      make(chan proposalResult, 1),
 	}
-	select {
-	case pr.queue <- p:
-		return p, nil
-	default:
+	if !pr.push(p) {
 		return nil, storage.ErrOverloaded
 	}
+	return p, nil
+}
+
+// push queues p. It returns false if the queue is full.
+func (pr *proposer) push(p *proposal) bool {
+	select {
+	case pr.queue <- p:
+	default:
+		return false
+	}
+	if len(pr.queue) >= crowdBehind {
+		select {
+		case pr.crowded <- struct{}{}:
+		default:
+		}
+	}
+	return true
 }
 
 func (pr *proposer) await(p *proposal) (storage.Result, error) {
@@ -265,8 +281,17 @@ func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands 
 	if pause > 0 {
 		wallclock.Sleep(ctx, pause)
 	}
-	for pr.behind != nil && pr.behind() && len(pr.queue) < crowdBehind && time.Since(last) < entryEveryBehind {
-		if !wallclock.Sleep(ctx, 2*entryEvery) {
+	if pr.behind == nil || !pr.behind() {
+		return
+	}
+	latest := time.NewTimer(entryEveryBehind - time.Since(last))
+	defer latest.Stop()
+	for len(pr.queue) < crowdBehind {
+		select {
+		case <-pr.crowded:
+		case <-latest.C:
+			return
+		case <-ctx.Done():
 			return
 		}
 	}

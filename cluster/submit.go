@@ -46,9 +46,7 @@ func (n *Node) Submit(c storage.Command, within time.Duration, store func(storag
 		return
 	}
 	pr.gauge.Asked(s.asked)
-	select {
-	case pr.queue <- &s.proposal:
-	default:
+	if !pr.push(&s.proposal) {
 		s.finish(storage.Result{}, storage.ErrOverloaded)
 	}
 }

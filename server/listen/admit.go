@@ -280,8 +280,11 @@ func (l *Listener) begin(ctx context.Context, p *packet) {
 	}
 }
 
-// Behind reports whether more datagrams wait for the processor than one read returns.
-func (l *Listener) Behind() bool { return l.gate.waiting() > batchMax }
+// Behind reports whether more datagrams wait for the processor than one read returns, or whether messages
+// wait at another node. Work in larger batches then serves the clients sooner.
+func (l *Listener) Behind() bool {
+	return l.gate.waiting() > batchMax || l.opt.Queues != nil && l.opt.Queues()
+}
 
 // Rest implements server.Turns.
 func (l *Listener) Rest() {

@@ -83,6 +83,9 @@ type Options struct {
 	// Congested reports whether an exchange in progress has waited so long for the log that others should stay
 	// queued; nil: never. It must not block.
 	Congested func() bool
+	// Queues reports whether messages have lately waited for the processor of any node; nil: never. It must not
+	// block.
+	Queues func() bool
 	// LinksOf returns the names of the interfaces on whose links an address lies, for subnets in which this
 	// node has no address. It may be nil.
 	LinksOf func(netip.Addr) []string

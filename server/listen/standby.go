@@ -17,7 +17,7 @@ type Standby interface {
 
 const (
 	// readPause is the time for which a reader lets datagrams accumulate. A wake-up costs several times as
-	// much as a datagram that another node answers.
+	// much as a datagram that another node answers, or that would only join a queue.
 	readPause = 3 * time.Millisecond
 	// A reader pauses after pauseAfter datagrams in a row for other nodes, provided that the
 	// last two arrived less than readPause apart.

@@ -121,7 +121,7 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 		if behind.inStorm(n == batchMax, queued, b.heard, time.Now()) {
 			l.refuseNew(ctx, from)
 		}
-		if n < batchMax && b.pacer.pauses() {
+		if n < batchMax && (b.pacer.pauses() || l.Behind()) {
 			from.conn.Sleep(readPause)
 		}
 	}

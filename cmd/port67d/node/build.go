@@ -162,7 +162,7 @@ func (n *Node) openCluster() (*cluster.Node, error) {
 		Report:       n.report,
 	}
 	options = n.wires.Callbacks(options)
-	options.Behind = func() bool { return n.listener.Behind() || n.server.Queues() }
+	options.Behind = func() bool { return n.listener.Behind() }
 	options.Detached = func() bool { return len(n.listener.Attached()) == 0 }
 	options = n.host.Cluster(options)
 	return cluster.Open(options)
@@ -204,6 +204,7 @@ func (n *Node) listen(messages *tap.Tap) (err error) {
 		Overhear:  func(r server.OverheardReply) { n.server.Overhear(r) },
 		Admit:     func(in server.Datagram) bool { return n.server.Admit(in) },
 		Arrived:   func(in server.Datagram) { n.server.Arrived(in) },
+		Queues:    func() bool { return n.server.Queues() },
 		Congested: func() bool { return n.server.Congested() },
 		RARP: listen.RARPOptions{
 			Wanted: func() bool { return n.rarp.Wanted() },
