@@ -335,7 +335,7 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	if err != nil || opts.delays || s.waits {
 		return waited, errors.Join(err, b.stop())
 	}
-	f, err := ramp(s.name, opts.first, opts, func(rate int) (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
+	f, err := ramp(s.name, opts.first, opts, func(rate int) (runResult, error) { return sustain(ctx, b, rate, opts) })
 	f.Equal, f.Hall = waited.Equal, waited.Hall
 	return f, errors.Join(err, b.stop())
 }

@@ -108,10 +108,28 @@ func ramp(name string, first int, opts options, hold func(rate int) (runResult, 
 	return f, nil
 }
 
+// cleanWait is the time for which a run of the ramp waits for its last answers. With a longer wait, a server
+// with a long queue would pass rates that it cannot sustain, because it works off its backlog meanwhile.
+const cleanWait = 100 * time.Millisecond
+
+// sustain runs one rate of the ramp, and then lets the server work off its backlog.
+func sustain(ctx context.Context, b *testbed, rate int, opts options) (runResult, error) {
+	o, err := offerRate(ctx, b, rate, opts.period, cleanWait)
+	if err != nil || o.offerDrops+o.ackDrops == 0 {
+		return o, err
+	}
+	return o, waitAnswers(ctx, b)
+}
+
 // perfdhcp runs one rate for a while.
 func perfdhcp(ctx context.Context, b *testbed, rate int, opts options) (runResult, error) {
-	return hit(ctx, b, opts.period, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22), "-W", "1000000",
-		"-p", strconv.Itoa(int(opts.period.Seconds())))
+	return offerRate(ctx, b, rate, opts.period, time.Second)
+}
+
+// offerRate starts new clients at a rate during period, and then gives the server the time wait to answer.
+func offerRate(ctx context.Context, b *testbed, rate int, period, wait time.Duration) (runResult, error) {
+	return hit(ctx, b, period, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22),
+		"-W", strconv.FormatInt(wait.Microseconds(), 10), "-p", strconv.Itoa(int(period.Seconds())))
 }
 
 // hit runs perfdhcp once. Exit status 3 means that some exchanges were not completed, which is a result and

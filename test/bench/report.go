@@ -11,12 +11,13 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// tell prints the results, and also writes them into a page if one is given. The failovers, the large site
-// and the data centre have their own sections, so that each can be measured alone.
+// tell prints the results, and also writes them into a page if one is given. Each kind of measurement has its
+// own section, so that it can be measured alone.
 func tell(found map[string][]figures, opts options) error {
 	return errors.Join(
-		tellSection(opts.page, "measured",
-			rates(found), waits(found), stormTable(found), costTable(found), secsTable(found), capacities(found)),
+		tellSection(opts.page, "measured", rates(found), waits(found), capacities(found)),
+		tellSection(opts.page, "storms", stormTable(found)),
+		tellSection(opts.page, "costs", costTable(found), secsTable(found)),
 		tellSection(opts.page, "peaks", peakTable(found)),
 		tellSection(opts.page, "failovers", failoverTable(found)),
 		tellSection(opts.page, "pairs", pairTable(found)),
