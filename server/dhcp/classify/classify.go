@@ -22,6 +22,7 @@ import (
 	"slices"
 	"strings"
 
+	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
 
 	"port67/storage/config"
@@ -79,6 +80,7 @@ type Options interface {
 // Set holds the compiled classes of one configuration. It is immutable.
 type Set struct {
 	config      *config.Config
+	env         *cel.Env
 	used        []usedClass
 	named       map[string]bool // the names in used
 	index       *index
@@ -173,10 +175,14 @@ func (s *Set) compile(c *config.Config, previous *Set) (*compiler, []config.Prob
 	known := knownTests(previous.config, c)
 	s.byName = make(map[string]int, len(c.Classes))
 	s.definitions = c.Definitions()
-	e, err := newCompiler(c, s)
-	if err != nil {
-		return nil, []config.Problem{{Path: "classes", Text: err.Error()}}
+	s.env = previous.env // Each reused test would otherwise keep an environment of its own alive.
+	if known == nil {
+		var err error
+		if s.env, err = newEnv(s.definitions); err != nil {
+			return nil, []config.Problem{{Path: "classes", Text: err.Error()}}
+		}
 	}
+	e := newCompiler(c, s)
 	s.config = c
 	var problems []config.Problem
 	for i := range c.Classes {

@@ -41,7 +41,8 @@ type expression struct {
 	condition condition
 }
 
-func newCompiler(c *config.Config, s *Set) (*compiler, error) {
+// newEnv returns the language of the expressions, which depends only on the definitions of options.
+func newEnv(definitions *option.Definitions) (*cel.Env, error) {
 	registry, err := types.NewRegistry()
 	if err != nil {
 		return nil, fmt.Errorf("expressions: %w", err)
@@ -52,15 +53,19 @@ func newCompiler(c *config.Config, s *Set) (*compiler, error) {
 		cel.ParserRecursionLimit(nestingMax),
 		cel.RegexProgramSizeLimit(regexProgramMax),
 		cel.ASTValidators(cel.ValidateRegexLiterals()),
-	}, words(s.definitions)...)
+	}, words(definitions)...)
 	env, err := cel.NewEnv(options...)
 	if err != nil {
 		return nil, fmt.Errorf("expressions: %w", err)
 	}
+	return env, nil
+}
+
+func newCompiler(c *config.Config, s *Set) *compiler {
 	return &compiler{
-		env: env, config: c, definitions: s.definitions, above: map[string]*config.Class{},
+		env: s.env, config: c, definitions: s.definitions, above: map[string]*config.Class{},
 		subjects: map[string]*subject{}, shared: map[key]int{},
-	}, nil
+	}
 }
 
 // compile compiles an expression of class i with the result type want, or returns its problems. It

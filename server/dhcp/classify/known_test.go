@@ -1,6 +1,8 @@
 package classify
 
 import (
+	"fmt"
+	"runtime"
 	"testing"
 
 	"port67/storage/config"
@@ -64,4 +66,33 @@ func TestMemo_SavesTheCompilation(t *testing.T) {
 	if again > first/2 {
 		t.Errorf("%.0f allocations with the memo, and %.0f without it; want at most half", again, first)
 	}
+}
+
+// A provisioning system adds its hosts one at a time. Their tests must then need no more memory than if they
+// had been compiled together.
+func TestNewAfter_KeepsNothingOfEarlierConfigurations(t *testing.T) {
+	const hosts = 60
+	withHosts := func(n int) *config.Config {
+		c := dependent()
+		for i := range n {
+			c.Classes = append(c.Classes,
+				config.Class{Name: fmt.Sprint("host", i), Test: fmt.Sprintf(`pkt.has(%d)`, i+1)})
+		}
+		return c
+	}
+	liveBytes := func() int64 {
+		runtime.GC()
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	set := compile(t, withHosts(0))
+	before := liveBytes()
+	for n := range hosts {
+		set = compileAfter(t, set, withHosts(n+1))
+	}
+	if each := (liveBytes() - before) / hosts; each > 20<<10 {
+		t.Errorf("each added test keeps %d bytes, want at most 20 KiB", each)
+	}
+	runtime.KeepAlive(set)
 }
