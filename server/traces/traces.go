@@ -105,9 +105,15 @@ func (t *Tracer) Serve(serve server.Begin) server.Begin {
 			attribute.String("dhcp.giaddr", seen.Relay.String()),
 			attribute.String("network.interface.name", in.Ingress.Interface),
 		)
-		o, p := serve(ctx, in)
+		o := outcome.Panicked // unless serve returns
+		var p server.Pending
+		defer func() {
+			if p == nil {
+				endExchange(span, o)
+			}
+		}()
+		o, p = serve(ctx, in)
 		if p == nil {
-			endExchange(span, o)
 			return o, nil
 		}
 		c, _ := p.Proposal()
@@ -135,8 +141,9 @@ func (p pending) Store(r storage.Result, err error) {
 }
 
 func (p pending) Finish(ctx context.Context) outcome.Outcome {
-	o := p.Pending.Finish(trace.ContextWithSpan(ctx, p.span))
-	endExchange(p.span, o)
+	o := outcome.Panicked // unless Finish returns
+	defer func() { endExchange(p.span, o) }()
+	o = p.Pending.Finish(trace.ContextWithSpan(ctx, p.span))
 	return o
 }
 
