@@ -280,8 +280,8 @@ func (s *Server) observeDelay(in *Datagram, now time.Time) {
 // Busy reports whether the leader is so busy that it hands clients over.
 func (s *Server) Busy() bool { return s.roles(s.clock.Now()).handover > 0 }
 
-// Queues reports whether messages have lately waited for the processor of any node.
-func (s *Server) Queues() bool { return s.balancer.Queues(s.clock.Now()) }
+// Queues reports whether the leader is busy, and messages have lately waited for the processor of any node.
+func (s *Server) Queues() bool { return s.balancer.Queues(s.time.Leader(), s.clock.Now()) }
 
 // backlogMax is the wait for the log beyond which a busy cluster begins no more exchanges.
 const backlogMax = 300 * time.Millisecond

@@ -122,8 +122,12 @@ func (b *Balancer) recent(at, now time.Time) bool {
 	return now.Sub(at).Abs() < reportIntervals*b.interval
 }
 
-// Queues reports whether messages have lately waited for the processor of this node or of another node.
-func (b *Balancer) Queues(now time.Time) bool {
+// Queues reports whether messages have lately waited for the processor of any node during a Handover. Without
+// a Handover, the leader keeps up with all clients, and a slow follower must not delay them.
+func (b *Balancer) Queues(leader storage.NodeID, now time.Time) bool {
+	if b.Handover(leader, now) == 0 {
+		return false
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.recent(b.start, now) && max(b.own.Delay, b.followersDelay(now)) >= busyDelay

@@ -45,17 +45,19 @@ func TestBalancer_Handover(t *testing.T) {
 	}
 }
 
-// A queue at any node counts, but only until that node reports none, or its report is outdated.
+// While the leader is busy, a queue at any node counts, until its report is outdated.
 func TestBalancer_Queues(t *testing.T) {
 	const outdated = reportIntervals * BalanceInterval
 	for name, c := range map[string]struct {
 		own, other, age time.Duration
+		handover        dhcp.Handover
 		want            bool
 	}{
-		"no queue":           {own: calmDelay, other: calmDelay},
-		"at this node":       {own: busyDelay, want: true},
-		"at another node":    {other: busyDelay, want: true},
-		"an outdated report": {other: busyDelay, age: outdated},
+		"no queue":            {own: calmDelay, other: calmDelay, handover: 192},
+		"at this node":        {own: busyDelay, handover: 192, want: true},
+		"at another node":     {other: busyDelay, handover: 192, want: true},
+		"an outdated report":  {other: busyDelay, age: outdated, handover: 192},
+		"the leader keeps up": {other: busyDelay},
 	} {
 		b := NewBalancer("n1", BalanceInterval, 1)
 		now := time.Unix(1_000_000, 0)
@@ -63,10 +65,11 @@ func TestBalancer_Queues(t *testing.T) {
 		now = now.Add(BalanceInterval)
 		b.Observe("n3", now, now)
 		b.Reported("n2", Load{Delay: c.other}, now.Add(-c.age))
-		if got := b.Queues(now); got != c.want {
+		b.Reported("n3", Load{Handover: c.handover}, now)
+		if got := b.Queues("n3", now); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
-		if b.Queues(now.Add(outdated)) {
+		if b.Queues("n3", now.Add(outdated)) {
 			t.Errorf("%s: a queue is still reported after the last message", name)
 		}
 	}
