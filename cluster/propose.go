@@ -48,7 +48,7 @@ type proposal struct {
 	// doubtful is true if an earlier attempt may have succeeded. It never becomes false again.
 	doubtful atomic.Bool
 	done     chan proposalResult // receives at most one outcome; capacity 1
-	// submitted replaces ctx and done if no caller waits.
+	// submitted replaces done if no caller waits.
 	submitted *submission
 }
 

@@ -25,13 +25,15 @@ type submission struct {
 }
 
 // Submit is like Propose for a small command, but returns at once. It calls store exactly once, with the
-// result or with an error of Propose. That happens at the latest when this node stops, or shortly after the
-// time within has passed. store must not block, because other proposals wait for it.
-func (n *Node) Submit(c storage.Command, within time.Duration, store func(storage.Result, error)) {
+// result or with an error of Propose. That happens at the latest shortly after ctx has ended, the time within
+// has passed, or this node has stopped. store must not block, because other proposals wait for it.
+func (n *Node) Submit(ctx context.Context, c storage.Command, within time.Duration,
+	store func(storage.Result, error),
+) {
 	pr := n.proposer
 	if _, beyond := storage.Beyond(c, pr.level()); beyond { // Propose asks the leader for the current level.
 		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), within)
+			ctx, cancel := context.WithTimeout(ctx, within)
 			defer cancel()
 			store(n.Propose(ctx, c))
 		}()
@@ -40,15 +42,21 @@ func (n *Node) Submit(c storage.Command, within time.Duration, store func(storag
 	s := &submission{proposer: pr, asked: time.Now(), store: store}
 	s.deadline = s.asked.Add(within)
 	s.command = c
+	s.ctx = ctx
 	s.submitted = s
-	if within <= 0 || !pr.submissions.add(s) {
+	if s.isOverdue(s.asked) || !pr.submissions.add(s) {
 		store(storage.Result{}, storage.ErrNoLeader)
 		return
 	}
 	pr.gauge.Asked(s.asked)
-	if !pr.push(&s.proposal) {
-		s.finish(storage.Result{}, storage.ErrOverloaded)
+	if !pr.push(&s.proposal) && s.ended.CompareAndSwap(false, true) { // To the gauge, this is no answer.
+		store(storage.Result{}, storage.ErrOverloaded)
 	}
+}
+
+// isOverdue reports whether the caller no longer waits for s.
+func (s *submission) isOverdue(now time.Time) bool {
+	return !now.Before(s.deadline) || s.ctx.Err() != nil
 }
 
 // finish passes on the first outcome of s, and ignores a later one.
@@ -111,7 +119,7 @@ func (l *submissionList) sweep(stopping bool) (more bool) {
 		if s.ended.Load() {
 			return true
 		}
-		isOverdue := stopping || !now.Before(s.deadline)
+		isOverdue := stopping || s.isOverdue(now)
 		if isOverdue {
 			overdue = append(overdue, s)
 		}

@@ -280,8 +280,8 @@ func (l *Listener) begin(ctx context.Context, p *packet) {
 	}
 }
 
-// Behind reports whether more datagrams wait for the processor than one read returns, or whether messages
-// wait at another node. Work in larger batches then serves the clients sooner.
+// Behind reports whether more datagrams wait for the processor than one read returns, or whether a busy
+// cluster has queues. Work in larger batches then serves the clients sooner.
 func (l *Listener) Behind() bool {
 	return l.gate.waiting() > batchMax || l.opt.Queues != nil && l.opt.Queues()
 }
@@ -316,7 +316,7 @@ func (l *Listener) submit(ctx context.Context, p *packet, pending server.Pending
 	p.pending = pending
 	l.workers.Add(1) // A listener that stops waits for the result.
 	c, within := pending.Proposal()
-	l.opt.Submit(c, within, func(r storage.Result, err error) {
+	l.opt.Submit(ctx, c, within, func(r storage.Result, err error) {
 		defer l.workers.Done()
 		pending.Store(r, err)
 		if l.gate.commit(p) {

@@ -66,8 +66,8 @@ type Options struct {
 	// Serve6 is like Serve, for DHCPv6. nil disables DHCPv6.
 	Serve6 server.Begin
 	// Submit proposes the command of a server.Pending, and does not block. It calls store exactly once, at the
-	// latest shortly after the time within. store does not block either.
-	Submit func(c storage.Command, within time.Duration, store func(storage.Result, error))
+	// latest shortly after the time within, or after ctx has ended. store does not block either.
+	Submit func(ctx context.Context, c storage.Command, within time.Duration, store func(storage.Result, error))
 	// Wanted6 reports whether any DHCPv6 client could be answered. Run polls it every second, and keeps the
 	// IPv6 sockets closed while it returns false. nil means always.
 	Wanted6 func() bool
@@ -83,8 +83,7 @@ type Options struct {
 	// Congested reports whether an exchange in progress has waited so long for the log that others should stay
 	// queued; nil: never. It must not block.
 	Congested func() bool
-	// Queues reports whether messages have lately waited for the processor of any node; nil: never. It must not
-	// block.
+	// Queues reports whether the cluster is busy, and messages wait at any node; nil: never. It must not block.
 	Queues func() bool
 	// LinksOf returns the names of the interfaces on whose links an address lies, for subnets in which this
 	// node has no address. It may be nil.

@@ -37,7 +37,9 @@ func TestListener_FinishesPendingExchangesWhileItStops(t *testing.T) {
 		Serve: func(_ context.Context, in server.Datagram) (outcome.Outcome, server.Pending) {
 			return 0, &awaited{payload: in.Payload, finished: finished}
 		},
-		Submit: func(_ storage.Command, _ time.Duration, store func(storage.Result, error)) { submitted <- store },
+		Submit: func(_ context.Context, _ storage.Command, _ time.Duration, store func(storage.Result, error)) {
+			submitted <- store
+		},
 	})
 	w.must(err)
 	ctx, cancel := context.WithCancel(t.Context())

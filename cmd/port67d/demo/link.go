@@ -132,7 +132,7 @@ func (l *Link) serve(ctx context.Context, in server.Datagram) outcome.Outcome {
 	stored := make(chan struct{})
 	c, within := pending.Proposal()
 	l.Rest()
-	l.node.Submit(c, within, func(r storage.Result, err error) {
+	l.node.Submit(ctx, c, within, func(r storage.Result, err error) {
 		pending.Store(r, err)
 		close(stored)
 	})

@@ -198,8 +198,10 @@ func (n *Node) listen(messages *tap.Tap) (err error) {
 		Tap:        messages,
 		Observer:   n.counts,
 
-		Submit: func(c storage.Command, within time.Duration, store func(storage.Result, error)) {
-			n.cluster.Submit(c, within, store)
+		Submit: func(ctx context.Context, c storage.Command, within time.Duration,
+			store func(storage.Result, error),
+		) {
+			n.cluster.Submit(ctx, c, within, store)
 		},
 		Overhear:  func(r server.OverheardReply) { n.server.Overhear(r) },
 		Admit:     func(in server.Datagram) bool { return n.server.Admit(in) },
