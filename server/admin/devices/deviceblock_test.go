@@ -71,6 +71,23 @@ func TestDeviceBlock_KeepsTheText(t *testing.T) {
 	}
 }
 
+// The address or prefix of a lease names its device, in any spelling.
+func TestDeviceBlock_ByLeasedAddress(t *testing.T) {
+	conn := admintest.Connect(t, admintest.Sample6(t))
+	for address, name := range map[string]string{
+		"10.67.1.5":               "laptop",
+		"2001:db8:67::5":          "laptop",
+		"2001:DB8:67:0::8":        "router",
+		"2001:db8:1000:ab00::/56": "router",
+	} {
+		got := draftBlock(t, conn, &adminv1.DraftDeviceBlockRequest{Device: address})
+		want := draftBlock(t, conn, &adminv1.DraftDeviceBlockRequest{Device: name})
+		if got.GetSource() != want.GetSource() {
+			t.Errorf("%s: got %v, want %v", address, got.GetBlock(), want.GetBlock())
+		}
+	}
+}
+
 func TestDeviceBlock_SparesAClone(t *testing.T) {
 	c := admintest.Sample(t)
 	if err := c.AddIPv6(); err != nil {

@@ -82,10 +82,13 @@ func (r *roster) find(field string, prefer preference, texts ...string) ([]summa
 	return out, nil
 }
 
-// normal returns the same string for all notations of a name or of a hardware address.
+// normal returns the same string for all notations of a name, an address or a hardware address.
 func normal(words string) string {
 	if hardware, ok := api.ParseHardware(textfile.Trim(words)); ok {
 		return config.FormatHardware(hardware)
+	}
+	if unit, err := api.ParseUnit("", words); err == nil {
+		return lease.FormatUnit(unit.Addr, unit.Bits)
 	}
 	return search.Fold(textfile.Trim(words))
 }

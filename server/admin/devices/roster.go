@@ -519,9 +519,9 @@ type excerpt struct {
 	signatures  lease.Signatures
 }
 
-// rosterFor returns a roster in which the devices with a name or a hardware address are complete. Other
-// devices may lack their leases. A lease can reveal another identifier of its device, so rosterFor repeats
-// the search until it finds no further lease.
+// rosterFor returns a roster in which the devices with a name, a hardware address or a leased address are
+// complete. Other devices may lack their leases. A lease can reveal another identifier of its device, so
+// rosterFor repeats the search until it finds no further lease.
 func (s *Service) rosterFor(ctx context.Context, name string) (*roster, error) {
 	s.Rosters.mu.Lock()
 	defer s.Rosters.mu.Unlock()
@@ -530,6 +530,7 @@ func (s *Service) rosterFor(ctx context.Context, name string) (*roster, error) {
 		return nil, err
 	}
 	e, heard := newExcerpt(name), s.askNodes(ctx)
+	e.add(s.holderOf(name)...)
 	var r *roster
 	var known []lease.Lease
 	for range excerptRoundsMax {
@@ -545,6 +546,17 @@ func (s *Service) rosterFor(ctx context.Context, name string) (*roster, error) {
 		s.widen(e, r)
 	}
 	return s.wholeRoster(ctx, now, heard), ctx.Err()
+}
+
+// holderOf returns the identifiers in the lease of an address or a prefix, or nil if words name no lease.
+func (s *Service) holderOf(words string) []deviceIdentifier {
+	unit, err := api.ParseUnit("", words)
+	if err != nil {
+		return nil
+	}
+	var l lease.Lease
+	s.Cluster.Read(func(v storage.View) { l, _ = v.Lease(unit.Addr) })
+	return leaseIdentifiers(&l)
 }
 
 func newExcerpt(name string) *excerpt {
