@@ -27,6 +27,7 @@ type sharedSubnet struct {
 	subnet, name, reserved, outside string
 	code, option, value             string // an option, with its code as Windows writes it
 	added                           [2]string
+	buttons                         string // of a reserved address that has no lease
 }
 
 func sharedSubnets() []sharedSubnet {
@@ -34,10 +35,12 @@ func sharedSubnets() []sharedSubnet {
 		{
 			"10.70.0.0/24", "four", "10.70.0.11", "10.70.0.211", "042", "ntp-servers", "10.70.0.1",
 			[2]string{"10.71.0.0/24", "10.72.0.0/24"},
+			"Quarantine|Change reservation|Delete reservation",
 		},
 		{
 			"2001:db8:70::/64", "six", "2001:db8:70::11", "2001:db8:70::1:11", "023", "dns-servers", "2001:db8:70::1",
 			[2]string{"2001:db8:71::/64", "2001:db8:72::/64"},
+			"Change reservation|Delete reservation", // The node quarantines only bound IPv6 addresses.
 		},
 	}
 }
@@ -247,7 +250,7 @@ func TestColleagues_Rights(t *testing.T) {
 	b.press("Cancel")
 	for _, s := range sharedSubnets() {
 		b.anew("leases/"+s.reserved, "Reserved for")
-		b.shows(texts("main .row button"), "Quarantine|Change reservation|Delete reservation")
+		b.shows(texts("main .row button"), s.buttons)
 		b.anew("leases/"+s.outside, "Reserved for")
 		b.shows(texts("main .row button"), "")
 	}
