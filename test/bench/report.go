@@ -15,7 +15,8 @@ import (
 // own section, so that it can be measured alone.
 func tell(found map[string][]figures, opts options) error {
 	return errors.Join(
-		tellSection(opts.page, "measured", rates(found), waits(found), capacities(found)),
+		tellSection(opts.page, "rates", rates(found), capacities(found)),
+		tellSection(opts.page, "delays", waits(found), powerOnTable(found)),
 		tellSection(opts.page, "storms", stormTable(found)),
 		tellSection(opts.page, "costs", costTable(found), secsTable(found)),
 		tellSection(opts.page, "peaks", peakTable(found)),
@@ -118,18 +119,29 @@ func newTable(header ...any) table.Writer {
 
 func cleanRate(f figures) float64 { return float64(f.Clean) }
 
-// rates returns the table of clean rates and power-on times.
+// rates returns the table of clean rates.
 func rates(found map[string][]figures) table.Writer {
-	t := newTable("server", "clean /s", "÷ Kea pair", "÷ Kea single", "power-on, s", "lease at the ACK")
+	t := newTable("server", "clean /s", "÷ Kea pair", "÷ Kea single", "lease at the ACK")
 	each(found, func(s subject, protocol string, rounds []figures) {
 		if clean := seriesOf(rounds, cleanRate); s.commit != "" && clean.median() > 0 {
 			t.AppendRow(table.Row{
 				s.name, clean.text(0), clean.ratio(seriesOf(found[protocol+keaPair], cleanRate)),
-				clean.ratio(seriesOf(found[protocol+keaSingle], cleanRate)),
-				strings.ReplaceAll(seriesOf(rounds, func(f figures) float64 { return f.Hall.Seconds() }).orNone(1),
-					fmt.Sprintf("%.1f", hallMax.Seconds()), fmt.Sprint("over ", hallMax.Seconds())),
-				s.commit,
+				clean.ratio(seriesOf(found[protocol+keaSingle], cleanRate)), s.commit,
 			})
+		}
+	})
+	return t
+}
+
+// powerOnTable returns the table of power-on times.
+func powerOnTable(found map[string][]figures) table.Writer {
+	t := newTable("server", "power-on, s")
+	limit := hallMax.Seconds()
+	each(found, func(s subject, _ string, rounds []figures) {
+		longest := seriesOf(rounds, func(f figures) float64 { return f.Hall.Seconds() })
+		if longest.median() > 0 {
+			text := strings.ReplaceAll(longest.text(1), fmt.Sprintf("%.1f", limit), fmt.Sprint("over ", limit))
+			t.AppendRow(table.Row{s.name, text})
 		}
 	})
 	return t
