@@ -123,13 +123,13 @@ type Receiver struct {
 	controls [BatchMax][ControlMax]byte
 }
 
-// Prepare makes datagram i of the next read go into payload. A read uses all places up to the highest i.
-func (r *Receiver) Prepare(i int, payload []byte) {
+// SetBuffer makes datagram i of the next read go into payload. A read uses all places up to the highest i.
+func (r *Receiver) SetBuffer(i int, payload []byte) {
 	r.places = max(r.places, i+1)
 	r.headers[i].Msghdr = header(&r.names[i], &r.parts[i], payload, r.controls[i][:])
 }
 
-// Read waits for datagrams, and returns their number. Each place must have been prepared since it was used.
+// Read waits for datagrams, and returns their number. A used place needs a new call of SetBuffer.
 func (r *Receiver) Read() (int, error) {
 	var n uintptr
 	var errno syscall.Errno

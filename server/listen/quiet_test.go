@@ -42,7 +42,7 @@ func read(c *quietConn) (string, error) {
 	r := rawudp.Receiver{Conn: &c.raw}
 	var payloads [batchMax][16]byte
 	for i := range payloads {
-		r.Prepare(i, payloads[i][:])
+		r.SetBuffer(i, payloads[i][:])
 	}
 	if _, err := r.Read(); err != nil {
 		return "", err

@@ -84,7 +84,7 @@ func (b *batch) read(pool *sync.Pool) (int, error) {
 		if b.packets[i] == nil {
 			b.packets[i] = pool.Get().(*packet)
 		}
-		b.receiver.Prepare(i, b.packets[i].b)
+		b.receiver.SetBuffer(i, b.packets[i].b)
 	}
 	return b.receiver.Read()
 }

@@ -189,7 +189,7 @@ func (l *Listener) datagrams(conn *net.UDPConn, waiting chan<- query) {
 	r := rawudp.Receiver{Conn: raw}
 	b := make([]byte, messageMax)
 	for {
-		r.Prepare(0, b)
+		r.SetBuffer(0, b)
 		_, err := r.Read()
 		if errors.Is(err, net.ErrClosed) {
 			return
