@@ -184,3 +184,16 @@ func TestPing_SeparatedClonesRaiseNoAlarm(t *testing.T) {
 		clear(s.squatters)
 	}
 }
+
+// An address that was silent in an earlier probe does not prove a clone, if its router now answers every ping.
+func TestPing_EarlierSilenceProvesNoClone(t *testing.T) {
+	s := newScene(t, "earlier", []byte("probe: {icmp: on}\n"+strings.Replace(largePool, "1.200", "1.12", 1)))
+	want := s.boot(1, "cid=00c0ffee")
+	s.server.ProbeAhead(t.Context())
+	for a := netip.MustParseAddr("10.67.1.1"); a.As4()[3] <= 12; a = a.Next() {
+		s.squatters[a] = "router"
+	}
+	if got := s.boot(2, "cid=00c0ffee"); got != want {
+		t.Errorf("the container restarts and gets %v, want %v", got, want)
+	}
+}

@@ -125,6 +125,9 @@ func (c *chooser) choose(client *storage.Client, wish netip.Addr, taken *lease.S
 		return first
 	}
 	*client = clone
+	if found, _ := c.self.Probes.Of(other.addr); found == Silent && !other.probe.Addr.IsValid() {
+		other.probe = briefPing(other.addr) // The router may have begun to answer for all addresses since.
+	}
 	other.probe.Instead = other.probe.Addr.IsValid()
 	return other
 }
