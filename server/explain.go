@@ -34,14 +34,13 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explain.Explanation
 	key, _ := x.Query.ClientKey()
 	double := s.double(x, exchangeOf(s.cluster, &x.Query, key))
 	b := &buffers4{record: record{in: in}, query: x.Query}
-	x.Outcome, x.Err = double.prepare4(ctx, b)
-	if double.suspend(&b.proposal) {
-		double.commit(ctx, b)
-	}
-	if b.prepared {
-		x.Outcome, x.Err = double.conclude4(ctx, b)
-	}
-	x.Outcome, x.Turn, x.Dropped = s.blameRecovery4(b, x.Outcome), b.turn, b.omitted
+	b.outcome, b.err = double.prepare4(ctx, b)
+	double.predict(ctx, &b.proposal)
+	double.resume4(ctx, b)
+	x.Outcome = b.outcome
+	x.Err = b.err
+	x.Turn = b.turn
+	x.Dropped = b.omitted
 	if b.noQuorumCopy != nil {
 		x.Look(b.noQuorumCopy.View(), key)
 	} else {
@@ -63,6 +62,13 @@ func (s *Server) double(x *explain.Explanation, of dhcp.Exchange) *Server {
 	double.elsewhere = s.elsewhere
 	double.offers, double.peers, double.probes = s.offers.Copy(), s.peers.Copy(of, r), s.probes.copied(r, r)
 	return double
+}
+
+// predict replaces the wait for the log in a dry run.
+func (s *Server) predict(ctx context.Context, p *proposal) {
+	if p.command != nil {
+		p.answer, p.failure = s.proposer.Propose(ctx, p.command)
+	}
 }
 
 // dryRun implements the ports of a Server without any side effects, and records the results in x.
@@ -142,14 +148,12 @@ func (s *Server) Explain6(ctx context.Context, in Datagram) *explain.OfIPv6 {
 	}
 	b.query = x.Query
 	double := s.double(&x.Explanation, exchangeOf6(s.cluster, &x.Query))
-	x.Outcome = double.prepare6(ctx, b)
-	if double.suspend(&b.proposal) {
-		double.commit(ctx, b)
-	}
-	if b.prepared {
-		x.Outcome, x.Err = double.conclude6(ctx, b)
-	}
-	x.Outcome, x.Turn = s.blameRecovery6(b, x.Outcome), b.turn
+	b.outcome = double.prepare6(ctx, b)
+	double.predict(ctx, &b.proposal)
+	double.resume6(ctx, b)
+	x.Outcome = b.outcome
+	x.Err = b.err
+	x.Turn = b.turn
 	if x.Decision = b.decision; x.Payload != nil {
 		result := &x.Result
 		if x.Command == nil {

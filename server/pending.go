@@ -83,14 +83,9 @@ func (s *Server) serve(ctx context.Context, begin Begin, in Datagram) outcome.Ou
 	if p == nil {
 		return o
 	}
-	s.commit(ctx, p)
-	return p.Finish(ctx)
-}
-
-// commit passes the proposal of p to the Proposer, and stores the result.
-func (s *Server) commit(ctx context.Context, p Pending) {
 	c, within := p.Proposal()
-	ctx, cancel := s.clock.WithTimeout(ctx, within)
-	defer cancel()
-	p.Store(s.proposer.Propose(ctx, c))
+	waiting, cancel := s.clock.WithTimeout(ctx, within)
+	p.Store(s.proposer.Propose(waiting, c))
+	cancel()
+	return p.Finish(ctx)
 }

@@ -43,12 +43,17 @@ func (b *buffers4) Finish(ctx context.Context) outcome.Outcome { return b.server
 
 // finish4 runs the remaining steps for a parsed message, and hands its record to the observers.
 func (s *Server) finish4(ctx context.Context, b *buffers4) outcome.Outcome {
+	s.resume4(ctx, b)
+	s.observe4(b)
+	return s.end4(b)
+}
+
+// resume4 runs the steps after the commit, and stores the final outcome in b.
+func (s *Server) resume4(ctx context.Context, b *buffers4) {
 	if b.prepared {
 		b.outcome, b.err = s.conclude4(ctx, b)
 	}
 	b.outcome = s.blameRecovery4(b, b.outcome)
-	s.observe4(b)
-	return s.end4(b)
 }
 
 // end4 reports and returns the outcome of an exchange. b must not be used afterwards.

@@ -43,12 +43,17 @@ func (b *buffers6) Finish(ctx context.Context) outcome.Outcome { return b.server
 
 // finish6 is finish4 for DHCPv6.
 func (s *Server) finish6(ctx context.Context, b *buffers6) outcome.Outcome {
+	s.resume6(ctx, b)
+	s.observe6(b)
+	return s.end6(b)
+}
+
+// resume6 is resume4 for DHCPv6.
+func (s *Server) resume6(ctx context.Context, b *buffers6) {
 	if b.prepared {
 		b.outcome, b.err = s.conclude6(ctx, b)
 	}
 	b.outcome = s.blameRecovery6(b, b.outcome)
-	s.observe6(b)
-	return s.end6(b)
 }
 
 // end6 is end4 for DHCPv6.
