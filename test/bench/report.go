@@ -17,6 +17,7 @@ func tell(found map[string][]figures, opts options) error {
 	return errors.Join(
 		tellSection(opts.page, "rates", rates(found), capacities(found)),
 		tellSection(opts.page, "delays", waits(found), powerOnTable(found)),
+		tellSection(opts.page, "ACK delays", ackDelayTable(found)),
 		tellSection(opts.page, "storms", stormTable(found)),
 		tellSection(opts.page, "costs", costTable(found), secsTable(found)),
 		tellSection(opts.page, "peaks", peakTable(found)),
