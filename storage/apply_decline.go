@@ -46,9 +46,6 @@ const (
 	conflictsMax    = declinesMax / 2
 )
 
-// foundInUse is the client key of an address that a node has found in use.
-const foundInUse = "c\x00found in use"
-
 // decline takes an address out of service because its holder found it in use (RFC 2131 §4.3.3). The booking
 // is kept.
 func (s *State) decline(c Decline) Result {
@@ -62,7 +59,7 @@ func (s *State) decline(c Decline) Result {
 	switch {
 	case own && held && l.Status == lease.Declined:
 		return s.repeated(l)
-	case c.Held && held && l.Status == lease.Declined && l.Client == foundInUse:
+	case c.Held && held && l.Status == lease.Declined && l.Client == lease.FoundInUse:
 		return Result{Lease: l, Known: true} // A node has found the conflict, too.
 	case own && l.Status != lease.Declined && s.overtaken(&l, c.Heard, c.Knew):
 		return refuse(NotHolder, takenAgain)
@@ -241,9 +238,9 @@ func (s *State) conflict(c Conflict) Result {
 		return refuse(RateLimited, "too many conflicts within one hour")
 	}
 	defer s.keepHolder(c.Addr)()
-	s.noteDecline(c.Addr, foundInUse)
+	s.noteDecline(c.Addr, lease.FoundInUse)
 	l = lease.Lease{
-		Addr: c.Addr, Client: foundInUse, Status: lease.Declined, Booked: l.Booked, Reusable: l.Reusable,
+		Addr: c.Addr, Client: lease.FoundInUse, Status: lease.Declined, Booked: l.Booked, Reusable: l.Reusable,
 		Withheld: max(l.Withheld, s.clock.Add(s.quarantine(c.Addr, true))), Start: s.clock, Last: s.clock,
 		CHAddr: c.CHAddr,
 	}
@@ -263,7 +260,7 @@ func (s *State) mayConflict(a netip.Addr) bool {
 	var all, ofPool uint64
 	for i := range lately {
 		d := &lately[i]
-		if d.key != foundInUse {
+		if d.key != lease.FoundInUse {
 			continue
 		}
 		all++
@@ -328,7 +325,7 @@ func (s *State) mayDecline(a netip.Addr, k lease.Key) bool {
 		if d.key == k {
 			ofClient++
 		}
-		if pool != nil && d.key != foundInUse && pool.Range.Contains(d.addr) {
+		if pool != nil && d.key != lease.FoundInUse && pool.Range.Contains(d.addr) {
 			ofPool++
 		}
 	}

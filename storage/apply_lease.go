@@ -235,22 +235,19 @@ func anotherHas(l *lease.Lease) string {
 // WhyNoSubnet is the detail of the refusal of an imported lease that is in no subnet.
 const WhyNoSubnet = "no subnet is configured for the address"
 
-// declinedElsewhere is the client key of a declined address that was imported without a client.
-const declinedElsewhere = "c\x00declined before"
-
 // takeLease imports a lease that another server granted. It respects all bookings of this cluster: no booking
 // is lowered (P3), and an address that another client may still use is refused (P6). An address that is
 // reserved for another client or is in no pool is accepted, because its holder uses it anyway. The holder
 // keeps it until the booking ends (P5).
 func (s *State) takeLease(c TakeLease) Result {
 	if c.Declined && c.Client.Key == "" {
-		c.Client.Key = declinedElsewhere
+		c.Client.Key = lease.DeclinedElsewhere
 	}
 	if r, ok := checkClient(&c.Client); !ok {
 		return r
 	}
 	// The client that declined an address on the other server may be unknown.
-	declined := c.Client.Key == declinedElsewhere && c.Addr.Is6() && c.Bits == 0
+	declined := c.Client.Key == lease.DeclinedElsewhere && c.Addr.Is6() && c.Bits == 0
 	if !c.Addr.IsValid() || !declined && !s.fits(c.Client.Key, c.Addr, c.Bits) || s.config == nil {
 		return refuse(NoSuchLink, WhyNoSubnet)
 	}

@@ -104,9 +104,9 @@ func (c *linkClient) renewsLostLease(b *Bind, k *candidate) bool {
 	case l.Reusable > s.clock && l.Restored != lease.Uncertain:
 		return false
 	case k.quarantined && l.CHAddr != "": // A probe that has seen this card proves the use, even for a reboot.
-		return l.Client == foundInUse && l.CHAddr == b.Client.CHAddr
+		return l.Client == lease.FoundInUse && l.CHAddr == b.Client.CHAddr
 	}
-	return renews && (!k.quarantined || l.Client == foundInUse)
+	return renews && (!k.quarantined || l.Client == lease.FoundInUse)
 }
 
 // append appends p for snapshots and digests; nothing if p is zero.

@@ -258,9 +258,6 @@ func (v View) Declined(a netip.Addr) iter.Seq[lease.Lease] {
 	}
 }
 
-// FoundInUse reports whether a node, rather than a client, found the address of l in use.
-func FoundInUse(l *lease.Lease) bool { return l.Client == foundInUse }
-
 // BookingFactor returns the factor k that a Bind in pool p would get now at most, in percent.
 func (v View) BookingFactor(p *config.CompiledPool) uint64 { return v.s.factor(p) }
 

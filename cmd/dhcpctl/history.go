@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -160,8 +161,9 @@ func historyTable(inv *invocation.Invocation, all *adminv1.ListLeaseHistoryRespo
 			if e.GetLeaseTime() != nil {
 				told = output.Span(e.GetLeaseTime())
 			}
-			table.Add(eventTime(e), enumWord(e.GetKind(), "LEASE_EVENT_KIND_"), e.GetAddress(), e.GetClient(),
-				output.OrNone(e.GetHostname()), eventUntil(e), output.OrNone(e.GetHardwareAddress()), told,
+			table.Add(eventTime(e), enumWord(e.GetKind(), "LEASE_EVENT_KIND_"), e.GetAddress(),
+				output.OrNone(e.GetClient()), output.OrNone(e.GetHostname()), eventUntil(e),
+				output.OrNone(e.GetHardwareAddress()), told,
 				output.OrNone(output.Clock(e.GetStartTime())), output.OrNone(relayValue(e.GetCircuitId())),
 				output.OrNone(relayValue(e.GetRemoteId())), output.OrNone(e.GetAuthor()), e.GetLogIndex(),
 				output.OrNone(e.GetVendorClass()))
@@ -277,7 +279,7 @@ func holdingLine(h *adminv1.LeaseHolding, ofAddress bool) string {
 	e := h.GetEvent()
 	who := e.GetAddress()
 	if ofAddress {
-		who = e.GetClient()
+		who = cmp.Or(e.GetClient(), output.UnknownDevice)
 		if e.GetHostname() != "" {
 			who = e.GetHostname() + " (" + who + ")"
 		}

@@ -13,6 +13,7 @@ import (
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // leasePage is the number of leases that are requested per page.
@@ -177,7 +178,7 @@ func leaseTable(inv *invocation.Invocation, all *adminv1.ListLeasesResponse, wid
 			status += "*"
 		}
 		table.Add(l.GetAddress(), status, hardwareOf(l),
-			output.OrNone(l.GetHostname()), output.LeaseUntil(l), l.GetClient(),
+			output.OrNone(l.GetHostname()), output.LeaseUntil(l), output.OrNone(l.GetClient()),
 			output.OrNone(output.Clock(l.GetStartTime())),
 			output.OrNone(output.Clock(l.GetLastTime())), output.SpanOrInfinite(l.GetLeaseTime()),
 			output.OrNone(output.Clock(l.GetReusableTime())),
@@ -384,8 +385,8 @@ without-quorum, every node must always confirm.`,
 			}
 			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
 				adminv1.LeaseServiceClient.DeleteLease, &adminv1.DeleteLeaseRequest{
-					Address: args[0], Force: force, ValidateOnly: inv.DryRun, ExpectedClient: l.GetClient(),
-					WithoutNodes: without,
+					Address: args[0], Force: force, ValidateOnly: inv.DryRun, WithoutNodes: without,
+					ExpectedClient: cmp.Or(l.GetClient(), lease.NoClient),
 				})
 			if err != nil {
 				return err

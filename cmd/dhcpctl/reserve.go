@@ -135,8 +135,8 @@ func identify(inv *invocation.Invocation, r *adminv1.Reservation, l *adminv1.Lea
 	case by != byHardware && by != byClientID && by != byBoth:
 		return fmt.Errorf("--by %s: must be hardware, client-id or both", by)
 	case hardware == "" && !identified:
-		return fmt.Errorf("lease %s: client %s has neither an Ethernet address nor a client identifier, and a "+
-			"reservation needs one of them", l.GetAddress(), l.GetClient())
+		return fmt.Errorf("lease %s: it has neither an Ethernet address nor a client identifier, and a "+
+			"reservation needs one of them", l.GetAddress())
 	case by == byClientID && !identified:
 		return fmt.Errorf("lease %s: its client sends no client identifier: leave out --by", l.GetAddress())
 	}

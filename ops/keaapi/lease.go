@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/lease"
 )
 
 // pageMax is the maximum page size of the admin API for leases.
@@ -455,7 +456,7 @@ func (s *server) deleteLease(ctx context.Context, q *query) (answer, error) {
 		return answer{Result: empty, Text: q.family() + " lease not found."}, nil
 	}
 	_, err = s.leases.DeleteLease(ctx, &adminv1.DeleteLeaseRequest{
-		Address: l.GetAddress(), Force: true, ExpectedClient: l.GetClient(),
+		Address: l.GetAddress(), Force: true, ExpectedClient: cmp.Or(l.GetClient(), lease.NoClient),
 	})
 	return answer{Text: q.family() + " lease deleted."}, err
 }

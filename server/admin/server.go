@@ -353,10 +353,11 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterExplainServiceServer(g, forecasts)
 	adminv1.RegisterCaptureServiceServer(g, messages)
 	adminv1.RegisterClusterServiceServer(g, s.members)
-	adminv1.RegisterLeaseServiceServer(g, &leases.Service{
+	leasing := &leases.Service{
 		Backend: b, Journal: o.Cluster, Stopping: ctx.Done(), Watches: s.watches, Recaller: o.DHCP,
 		Identify: finding.Identify,
-	})
+	}
+	adminv1.RegisterLeaseServiceServer(g, leasing)
 	adminv1.RegisterReservationServiceServer(g, s.sources.Records)
 	adminv1.RegisterSourceServiceServer(g, s.sources)
 	adminv1.RegisterConfigServiceServer(g, &configs.Service{
@@ -367,7 +368,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 		Signer: o.Cluster, ConsoleAddress: s.consoleAddress,
 	})
 	adminv1.RegisterDeviceServiceServer(g, finding)
-	adminv1.RegisterSearchServiceServer(g, devices.Suggestions{Devices: finding})
+	adminv1.RegisterSearchServiceServer(g, devices.Searches{Devices: finding, Leases: leasing})
 	adminv1.RegisterDoctorServiceServer(g, &members.Doctor{Backend: b, Clusters: s.members, Subnets: networks,
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))

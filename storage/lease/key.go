@@ -27,6 +27,15 @@ const (
 	kindDUID      = 'u' // a machine; no lease has such a Key
 )
 
+// The Keys in the leases of addresses that were taken out of service while no client had them.
+const (
+	FoundInUse        Key = "c\x00found in use"    // by a node or an operator
+	DeclinedElsewhere Key = "c\x00declined before" // by the server from which the lease was imported
+)
+
+// IsClient reports whether k identifies a client.
+func (k Key) IsClient() bool { return k != "" && k != FoundInUse && k != DeclinedElsewhere }
+
 // iaidLen is the length of an IAID in octets.
 const iaidLen = 4
 
@@ -146,11 +155,23 @@ func (k Key) Hardware() (htype uint8, addr []byte, ok bool) {
 	return k[1], []byte(k[2:]), true
 }
 
+// NoClient is the text of a Key that identifies no client.
+const NoClient = "-"
+
+// Field returns the text of k for a field of the API, which is empty if k identifies no client.
+func (k Key) Field() string {
+	if !k.IsClient() {
+		return ""
+	}
+	return k.String()
+}
+
 // String returns the readable form that ParseKey accepts: hw:1:02:00:00:00:00:01, id:01aabbcc,
-// duid:0003…/na:1 for an IA_NA, duid:0003…/pd:1 for an IA_PD, or duid:0003….
+// duid:0003…/na:1 for an IA_NA, duid:0003…/pd:1 for an IA_PD, or duid:0003…. It returns NoClient if k
+// identifies no client.
 func (k Key) String() string {
-	if k == "" {
-		return "-"
+	if !k.IsClient() {
+		return NoClient
 	}
 	if duid := k.DUID(); duid != "" && k[0] != kindClientID {
 		text := duidPrefix + hex.EncodeToString([]byte(duid))

@@ -28,12 +28,15 @@ func LeaseUntil(l *adminv1.Lease) string {
 	return OrNone(Clock(l.GetBookedTime()))
 }
 
+// UnknownDevice stands for the client of an address that was taken out of service while no client had it.
+const UnknownDevice = "an unknown device"
+
 // LeaseOwner returns the client of a lease for display, with its host name if known.
 func LeaseOwner(l *adminv1.Lease) string {
 	if DeviceName(l) != "" {
 		return DeviceName(l) + " (" + l.GetClient() + ")"
 	}
-	return l.GetClient()
+	return cmp.Or(l.GetClient(), l.GetHardwareAddress(), UnknownDevice)
 }
 
 // Join joins words for a sentence.

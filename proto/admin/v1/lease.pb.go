@@ -402,7 +402,8 @@ type Lease struct {
 	Address string      `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	Status  LeaseStatus `protobuf:"varint,2,opt,name=status,proto3,enum=port67.admin.v1.LeaseStatus" json:"status,omitempty"`
 	// client is the client's key. In DHCPv4 it is hw:TYPE:XX:XX:… or id:HEX (option 61). In DHCPv6 it is
-	// duid:HEX/na:IAID for addresses, and duid:HEX/pd:IAID for prefixes.
+	// duid:HEX/na:IAID for addresses, and duid:HEX/pd:IAID for prefixes. It is empty if the address was taken out
+	// of service while no client had it.
 	Client          string `protobuf:"bytes,3,opt,name=client,proto3" json:"client,omitempty"`
 	HardwareAddress string `protobuf:"bytes,4,opt,name=hardware_address,json=hardwareAddress,proto3" json:"hardware_address,omitempty"`
 	Hostname        string `protobuf:"bytes,5,opt,name=hostname,proto3" json:"hostname,omitempty"`
@@ -2044,8 +2045,9 @@ type DeleteLeaseRequest struct {
 	Address string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// force deletes the lease even if the address is still booked. The device must be off, because otherwise
 	// two devices may use the same address.
-	Force          bool   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
-	ValidateOnly   bool   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	Force        bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	ValidateOnly bool `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// expected_client is as in ReleaseLeaseRequest. The value "-" expects a lease without a client.
 	ExpectedClient string `protobuf:"bytes,4,opt,name=expected_client,json=expectedClient,proto3" json:"expected_client,omitempty"`
 	// without_nodes names members that are not responding. A deletion with force normally needs a confirmation
 	// from every member, but skips the members in this list. A skipped member does not learn of the deletion,

@@ -21,6 +21,156 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type FindAddressRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Stale         bool                   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindAddressRequest) Reset() {
+	*x = FindAddressRequest{}
+	mi := &file_admin_v1_search_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindAddressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindAddressRequest) ProtoMessage() {}
+
+func (x *FindAddressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_search_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindAddressRequest.ProtoReflect.Descriptor instead.
+func (*FindAddressRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_search_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *FindAddressRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *FindAddressRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+type FindAddressResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// address is the requested address or prefix in its usual notation.
+	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// lease and last_message are as in GetLeaseResponse. Both are unset if there is no lease.
+	Lease       *Lease       `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
+	LastMessage *LastMessage `protobuf:"bytes,3,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
+	// reservation is the reservation of the address, or of the prefix that contains it.
+	Reservation *Reservation `protobuf:"bytes,4,opt,name=reservation,proto3" json:"reservation,omitempty"`
+	// exclusion is the excluded range that contains the address, if there is one.
+	Exclusion string `protobuf:"bytes,5,opt,name=exclusion,proto3" json:"exclusion,omitempty"`
+	// in_pool is true if the address is in a pool, and is neither excluded nor reserved.
+	InPool bool `protobuf:"varint,6,opt,name=in_pool,json=inPool,proto3" json:"in_pool,omitempty"`
+	// contains_leases is true for a prefix that has no lease, but contains addresses or prefixes with leases.
+	ContainsLeases bool `protobuf:"varint,7,opt,name=contains_leases,json=containsLeases,proto3" json:"contains_leases,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *FindAddressResponse) Reset() {
+	*x = FindAddressResponse{}
+	mi := &file_admin_v1_search_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindAddressResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindAddressResponse) ProtoMessage() {}
+
+func (x *FindAddressResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_search_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindAddressResponse.ProtoReflect.Descriptor instead.
+func (*FindAddressResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_search_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *FindAddressResponse) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *FindAddressResponse) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *FindAddressResponse) GetLastMessage() *LastMessage {
+	if x != nil {
+		return x.LastMessage
+	}
+	return nil
+}
+
+func (x *FindAddressResponse) GetReservation() *Reservation {
+	if x != nil {
+		return x.Reservation
+	}
+	return nil
+}
+
+func (x *FindAddressResponse) GetExclusion() string {
+	if x != nil {
+		return x.Exclusion
+	}
+	return ""
+}
+
+func (x *FindAddressResponse) GetInPool() bool {
+	if x != nil {
+		return x.InPool
+	}
+	return false
+}
+
+func (x *FindAddressResponse) GetContainsLeases() bool {
+	if x != nil {
+		return x.ContainsLeases
+	}
+	return false
+}
+
 type SuggestRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// search is any text that FindDevicesRequest.search accepts. It can also be a part of a subnet's name or of
@@ -32,7 +182,7 @@ type SuggestRequest struct {
 
 func (x *SuggestRequest) Reset() {
 	*x = SuggestRequest{}
-	mi := &file_admin_v1_search_proto_msgTypes[0]
+	mi := &file_admin_v1_search_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -44,7 +194,7 @@ func (x *SuggestRequest) String() string {
 func (*SuggestRequest) ProtoMessage() {}
 
 func (x *SuggestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_search_proto_msgTypes[0]
+	mi := &file_admin_v1_search_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -57,7 +207,7 @@ func (x *SuggestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuggestRequest.ProtoReflect.Descriptor instead.
 func (*SuggestRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_search_proto_rawDescGZIP(), []int{0}
+	return file_admin_v1_search_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *SuggestRequest) GetSearch() string {
@@ -78,7 +228,7 @@ type SuggestResponse struct {
 
 func (x *SuggestResponse) Reset() {
 	*x = SuggestResponse{}
-	mi := &file_admin_v1_search_proto_msgTypes[1]
+	mi := &file_admin_v1_search_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -90,7 +240,7 @@ func (x *SuggestResponse) String() string {
 func (*SuggestResponse) ProtoMessage() {}
 
 func (x *SuggestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_search_proto_msgTypes[1]
+	mi := &file_admin_v1_search_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -103,7 +253,7 @@ func (x *SuggestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuggestResponse.ProtoReflect.Descriptor instead.
 func (*SuggestResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_search_proto_rawDescGZIP(), []int{1}
+	return file_admin_v1_search_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SuggestResponse) GetDevices() []*SuggestedDevice {
@@ -134,7 +284,7 @@ type SuggestedDevice struct {
 
 func (x *SuggestedDevice) Reset() {
 	*x = SuggestedDevice{}
-	mi := &file_admin_v1_search_proto_msgTypes[2]
+	mi := &file_admin_v1_search_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -146,7 +296,7 @@ func (x *SuggestedDevice) String() string {
 func (*SuggestedDevice) ProtoMessage() {}
 
 func (x *SuggestedDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_search_proto_msgTypes[2]
+	mi := &file_admin_v1_search_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -159,7 +309,7 @@ func (x *SuggestedDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuggestedDevice.ProtoReflect.Descriptor instead.
 func (*SuggestedDevice) Descriptor() ([]byte, []int) {
-	return file_admin_v1_search_proto_rawDescGZIP(), []int{2}
+	return file_admin_v1_search_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SuggestedDevice) GetKey() string {
@@ -193,7 +343,7 @@ type SuggestedSubnet struct {
 
 func (x *SuggestedSubnet) Reset() {
 	*x = SuggestedSubnet{}
-	mi := &file_admin_v1_search_proto_msgTypes[3]
+	mi := &file_admin_v1_search_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -205,7 +355,7 @@ func (x *SuggestedSubnet) String() string {
 func (*SuggestedSubnet) ProtoMessage() {}
 
 func (x *SuggestedSubnet) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_search_proto_msgTypes[3]
+	mi := &file_admin_v1_search_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -218,7 +368,7 @@ func (x *SuggestedSubnet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuggestedSubnet.ProtoReflect.Descriptor instead.
 func (*SuggestedSubnet) Descriptor() ([]byte, []int) {
-	return file_admin_v1_search_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_search_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SuggestedSubnet) GetPrefix() string {
@@ -239,7 +389,18 @@ var File_admin_v1_search_proto protoreflect.FileDescriptor
 
 const file_admin_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/search.proto\x12\x0fport67.admin.v1\"(\n" +
+	"\x15admin/v1/search.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/lease.proto\x1a\x1aadmin/v1/reservation.proto\"D\n" +
+	"\x12FindAddressRequest\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xbe\x02\n" +
+	"\x13FindAddressResponse\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12,\n" +
+	"\x05lease\x18\x02 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x12?\n" +
+	"\flast_message\x18\x03 \x01(\v2\x1c.port67.admin.v1.LastMessageR\vlastMessage\x12>\n" +
+	"\vreservation\x18\x04 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1c\n" +
+	"\texclusion\x18\x05 \x01(\tR\texclusion\x12\x17\n" +
+	"\ain_pool\x18\x06 \x01(\bR\x06inPool\x12'\n" +
+	"\x0fcontains_leases\x18\a \x01(\bR\x0econtainsLeases\"(\n" +
 	"\x0eSuggestRequest\x12\x16\n" +
 	"\x06search\x18\x01 \x01(\tR\x06search\"\x89\x01\n" +
 	"\x0fSuggestResponse\x12:\n" +
@@ -251,9 +412,10 @@ const file_admin_v1_search_proto_rawDesc = "" +
 	"\aaddress\x18\x03 \x01(\tR\aaddress\"=\n" +
 	"\x0fSuggestedSubnet\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name2]\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name2\xb7\x01\n" +
 	"\rSearchService\x12L\n" +
-	"\aSuggest\x12\x1f.port67.admin.v1.SuggestRequest\x1a .port67.admin.v1.SuggestResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
+	"\aSuggest\x12\x1f.port67.admin.v1.SuggestRequest\x1a .port67.admin.v1.SuggestResponse\x12X\n" +
+	"\vFindAddress\x12#.port67.admin.v1.FindAddressRequest\x1a$.port67.admin.v1.FindAddressResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
 
 var (
 	file_admin_v1_search_proto_rawDescOnce sync.Once
@@ -267,23 +429,33 @@ func file_admin_v1_search_proto_rawDescGZIP() []byte {
 	return file_admin_v1_search_proto_rawDescData
 }
 
-var file_admin_v1_search_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_admin_v1_search_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_admin_v1_search_proto_goTypes = []any{
-	(*SuggestRequest)(nil),  // 0: port67.admin.v1.SuggestRequest
-	(*SuggestResponse)(nil), // 1: port67.admin.v1.SuggestResponse
-	(*SuggestedDevice)(nil), // 2: port67.admin.v1.SuggestedDevice
-	(*SuggestedSubnet)(nil), // 3: port67.admin.v1.SuggestedSubnet
+	(*FindAddressRequest)(nil),  // 0: port67.admin.v1.FindAddressRequest
+	(*FindAddressResponse)(nil), // 1: port67.admin.v1.FindAddressResponse
+	(*SuggestRequest)(nil),      // 2: port67.admin.v1.SuggestRequest
+	(*SuggestResponse)(nil),     // 3: port67.admin.v1.SuggestResponse
+	(*SuggestedDevice)(nil),     // 4: port67.admin.v1.SuggestedDevice
+	(*SuggestedSubnet)(nil),     // 5: port67.admin.v1.SuggestedSubnet
+	(*Lease)(nil),               // 6: port67.admin.v1.Lease
+	(*LastMessage)(nil),         // 7: port67.admin.v1.LastMessage
+	(*Reservation)(nil),         // 8: port67.admin.v1.Reservation
 }
 var file_admin_v1_search_proto_depIdxs = []int32{
-	2, // 0: port67.admin.v1.SuggestResponse.devices:type_name -> port67.admin.v1.SuggestedDevice
-	3, // 1: port67.admin.v1.SuggestResponse.subnets:type_name -> port67.admin.v1.SuggestedSubnet
-	0, // 2: port67.admin.v1.SearchService.Suggest:input_type -> port67.admin.v1.SuggestRequest
-	1, // 3: port67.admin.v1.SearchService.Suggest:output_type -> port67.admin.v1.SuggestResponse
-	3, // [3:4] is the sub-list for method output_type
-	2, // [2:3] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	6, // 0: port67.admin.v1.FindAddressResponse.lease:type_name -> port67.admin.v1.Lease
+	7, // 1: port67.admin.v1.FindAddressResponse.last_message:type_name -> port67.admin.v1.LastMessage
+	8, // 2: port67.admin.v1.FindAddressResponse.reservation:type_name -> port67.admin.v1.Reservation
+	4, // 3: port67.admin.v1.SuggestResponse.devices:type_name -> port67.admin.v1.SuggestedDevice
+	5, // 4: port67.admin.v1.SuggestResponse.subnets:type_name -> port67.admin.v1.SuggestedSubnet
+	2, // 5: port67.admin.v1.SearchService.Suggest:input_type -> port67.admin.v1.SuggestRequest
+	0, // 6: port67.admin.v1.SearchService.FindAddress:input_type -> port67.admin.v1.FindAddressRequest
+	3, // 7: port67.admin.v1.SearchService.Suggest:output_type -> port67.admin.v1.SuggestResponse
+	1, // 8: port67.admin.v1.SearchService.FindAddress:output_type -> port67.admin.v1.FindAddressResponse
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_search_proto_init() }
@@ -291,13 +463,15 @@ func file_admin_v1_search_proto_init() {
 	if File_admin_v1_search_proto != nil {
 		return
 	}
+	file_admin_v1_lease_proto_init()
+	file_admin_v1_reservation_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_search_proto_rawDesc), len(file_admin_v1_search_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,19 +19,23 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	SearchService_Suggest_FullMethodName = "/port67.admin.v1.SearchService/Suggest"
+	SearchService_Suggest_FullMethodName     = "/port67.admin.v1.SearchService/Suggest"
+	SearchService_FindAddress_FullMethodName = "/port67.admin.v1.SearchService/FindAddress"
 )
 
 // SearchServiceClient is the client API for SearchService service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// SearchService completes what a user types. It needs no quorum, because the answering node uses its own copy
-// of the state.
+// SearchService finds what a user types.
 type SearchServiceClient interface {
 	// Suggest returns a few devices and subnets that match a text, with exact matches first. It matches devices
-	// like FindDevices, but is quick enough to be called while the user types.
+	// like FindDevices, but is quick enough to be called while the user types. It needs no quorum, because the
+	// answering node uses its own copy of the state.
 	Suggest(ctx context.Context, in *SuggestRequest, opts ...grpc.CallOption) (*SuggestResponse, error)
+	// FindAddress returns the lease, the reservation and the place of one address or IPv6 prefix. Unlike
+	// GetLease, the call also succeeds for an address without a lease.
+	FindAddress(ctx context.Context, in *FindAddressRequest, opts ...grpc.CallOption) (*FindAddressResponse, error)
 }
 
 type searchServiceClient struct {
@@ -52,16 +56,29 @@ func (c *searchServiceClient) Suggest(ctx context.Context, in *SuggestRequest, o
 	return out, nil
 }
 
+func (c *searchServiceClient) FindAddress(ctx context.Context, in *FindAddressRequest, opts ...grpc.CallOption) (*FindAddressResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindAddressResponse)
+	err := c.cc.Invoke(ctx, SearchService_FindAddress_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SearchServiceServer is the server API for SearchService service.
 // All implementations must embed UnimplementedSearchServiceServer
 // for forward compatibility.
 //
-// SearchService completes what a user types. It needs no quorum, because the answering node uses its own copy
-// of the state.
+// SearchService finds what a user types.
 type SearchServiceServer interface {
 	// Suggest returns a few devices and subnets that match a text, with exact matches first. It matches devices
-	// like FindDevices, but is quick enough to be called while the user types.
+	// like FindDevices, but is quick enough to be called while the user types. It needs no quorum, because the
+	// answering node uses its own copy of the state.
 	Suggest(context.Context, *SuggestRequest) (*SuggestResponse, error)
+	// FindAddress returns the lease, the reservation and the place of one address or IPv6 prefix. Unlike
+	// GetLease, the call also succeeds for an address without a lease.
+	FindAddress(context.Context, *FindAddressRequest) (*FindAddressResponse, error)
 	mustEmbedUnimplementedSearchServiceServer()
 }
 
@@ -74,6 +91,9 @@ type UnimplementedSearchServiceServer struct{}
 
 func (UnimplementedSearchServiceServer) Suggest(context.Context, *SuggestRequest) (*SuggestResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Suggest not implemented")
+}
+func (UnimplementedSearchServiceServer) FindAddress(context.Context, *FindAddressRequest) (*FindAddressResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FindAddress not implemented")
 }
 func (UnimplementedSearchServiceServer) mustEmbedUnimplementedSearchServiceServer() {}
 func (UnimplementedSearchServiceServer) testEmbeddedByValue()                       {}
@@ -114,6 +134,24 @@ func _SearchService_Suggest_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _SearchService_FindAddress_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FindAddressRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SearchServiceServer).FindAddress(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SearchService_FindAddress_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SearchServiceServer).FindAddress(ctx, req.(*FindAddressRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // SearchService_ServiceDesc is the grpc.ServiceDesc for SearchService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -124,6 +162,10 @@ var SearchService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Suggest",
 			Handler:    _SearchService_Suggest_Handler,
+		},
+		{
+			MethodName: "FindAddress",
+			Handler:    _SearchService_FindAddress_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -58,7 +58,7 @@ func (b Backend) Blocked(k *blocked.Block) *adminv1.BlockedAddress {
 		out.OtherAddress = lease.FormatUnit(k.Asker.Addr, k.Asker.Bits)
 	}
 	if l.Client != "" {
-		out.Client = l.Client.String()
+		out.Client = l.Client.Field()
 		out.Holder = k.Holder()
 	}
 	if k.Cause == blocked.Waiting {

@@ -117,7 +117,7 @@ func (b Backend) LeaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instan
 	out := &adminv1.Lease{
 		Address:         lease.FormatUnit(l.Addr, l.Bits),
 		Status:          adminv1.LeaseStatus(l.StatusAt(now)),
-		Client:          l.Client.String(),
+		Client:          l.Client.Field(),
 		HardwareAddress: config.FormatHardware([]byte(l.CHAddr)),
 		Hostname:        l.Hostname,
 		StartTime:       d.wall(l.Start),

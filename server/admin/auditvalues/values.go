@@ -152,7 +152,7 @@ func sourceKeyValues(k *storage.SourceKey) []value {
 
 func leaseName(l *lease.Lease) string {
 	name := "lease " + lease.FormatUnit(l.Addr, l.Bits)
-	if l.Client != "" {
+	if l.Client.IsClient() {
 		name += " of " + l.Client.String()
 	}
 	return name

@@ -101,6 +101,7 @@ func viewersMay(method string) bool {
 		adminv1.SubnetService_DraftOptions_FullMethodName,
 		adminv1.DeviceService_DraftDeviceBlock_FullMethodName,
 		adminv1.DeviceService_ListDeviceBlocks_FullMethodName,
+		adminv1.SearchService_FindAddress_FullMethodName,
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo":

@@ -139,7 +139,7 @@ const (
 	byHardware identifierKind = iota // also a GUID
 	byDUID
 	byClient
-	byPlace // a reservation for any device at a place
+	byPlace // a reservation for any device at a place, or the address of an unknown device
 )
 
 // leaseIdentifiers returns the device identifiers in a lease.
@@ -153,8 +153,11 @@ func leaseIdentifiers(l *lease.Lease) (traits []deviceIdentifier) {
 	if duid := l.Client.DUID(); duid != "" {
 		traits = append(traits, deviceIdentifier{byDUID, duid})
 	}
-	if l.Client != "" {
+	if l.Client.IsClient() {
 		traits = append(traits, deviceIdentifier{byClient, string(l.Client)})
+	}
+	if len(traits) == 0 && l.Status == lease.Declined {
+		return []deviceIdentifier{{byPlace, l.Addr.String()}}
 	}
 	return traits
 }
@@ -256,6 +259,9 @@ func (g *deviceIndex) addMatches(found matches) {
 	for i := range found.leases {
 		ids := leaseIdentifiers(&found.leases[i])
 		g.add(ids)
+		if k := found.leases[i].Client; !k.IsClient() { // An address has no signature.
+			g.signatures.Add(deviceIdentifier{byClient, string(k)}.signature())
+		}
 		if d := g.find(ids); d != nil && len(d.matched) < deviceLeasesMax {
 			d.matched = append(d.matched, found.leases[i])
 		}
@@ -370,7 +376,7 @@ func (d *device) finish() {
 		}
 	}
 	if len(d.has) > 0 {
-		d.out.Client = d.has[0].Client.String()
+		d.out.Client = d.has[0].Client.Field()
 	}
 	for _, l := range d.out.GetLeases() {
 		d.out.Hostname = cmp.Or(d.out.GetHostname(), l.GetHostname())

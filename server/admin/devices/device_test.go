@@ -279,3 +279,26 @@ func TestWatchMessages(t *testing.T) {
 	}
 	admintest.WantCode(t, err, codes.InvalidArgument)
 }
+
+// Addresses that are out of service without a client do not belong to one device.
+func TestFindDevices_QuarantineWithoutClient(t *testing.T) {
+	c := admintest.Sample(t)
+	c.Advance(2 * time.Hour)
+	c.Apply(storage.Conflict{Addr: netip.MustParseAddr("10.67.1.50")},
+		storage.Conflict{Addr: netip.MustParseAddr("10.67.1.51")},
+		storage.Conflict{Addr: netip.MustParseAddr("10.67.1.52"), CHAddr: "\x02\x67\x00\x00\x00\x52"})
+	api := adminv1.NewDeviceServiceClient(admintest.Connect(t, c))
+	for address, key := range map[string]string{"10.67.1.50": "10.67.1.50", "10.67.1.52": "02:67:00:00:00:52"} {
+		resp, err := api.FindDevices(admintest.Deadline(t), &adminv1.FindDevicesRequest{Search: address})
+		if err != nil || len(resp.GetDevices()) != 1 {
+			t.Fatalf("%s: got %v and the error %v, want one device", address, resp, err)
+		}
+		d := resp.GetDevices()[0]
+		if d.GetKey() != key || d.GetClient() != "" || len(d.GetLeases()) != 1 {
+			t.Errorf("%s: got %v, want the key %s, no client and one lease", address, d, key)
+		}
+		if want := address + " is out of service"; !strings.HasPrefix(strings.Join(d.GetAdvice(), " "), want) {
+			t.Errorf("%s: got the advice %q, want %q first", address, d.GetAdvice(), want)
+		}
+	}
+}

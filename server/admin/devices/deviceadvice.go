@@ -31,10 +31,14 @@ func (s *Service) quarantineAdvice(d *device, now lease.Instant) (advice []strin
 		}
 		var byOperator bool
 		s.Cluster.Read(func(v storage.View) { byOperator = blocked.QuarantinedByOperator(v, l) })
-		if byOperator {
+		switch {
+		case byOperator:
 			advice = append(advice, fmt.Sprintf("An operator has quarantined %v. To put the address back into "+
 				"service, run dhcpctl lease clear-declined %[1]v.", l.Addr))
-		} else {
+		case !l.Client.IsClient():
+			advice = append(advice, fmt.Sprintf("%v is out of service, because a host has used it without a lease. "+
+				"Give that host another address, and then run dhcpctl lease clear-declined %[1]v.", l.Addr))
+		default:
 			declined = append(declined, l.Addr.String())
 		}
 	}

@@ -135,7 +135,7 @@ func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
 func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
 	return w.part.In(l.Hostname, lease.FormatUnit(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
-		l.Client.String(), circuit, remote, l.VendorClass)
+		l.Client.Field(), circuit, remote, l.VendorClass)
 }
 
 // matchSet collects search results.

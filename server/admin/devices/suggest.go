@@ -27,14 +27,15 @@ const (
 	suggestTimeout = 500 * time.Millisecond
 )
 
-// Suggestions implements SearchService.
-type Suggestions struct {
+// Searches implements SearchService.
+type Searches struct {
 	adminv1.UnimplementedSearchServiceServer
 	Devices *Service
+	Leases  *leases.Service
 }
 
 // Suggest returns a few devices and subnets that match a text.
-func (s Suggestions) Suggest(ctx context.Context, req *adminv1.SuggestRequest,
+func (s Searches) Suggest(ctx context.Context, req *adminv1.SuggestRequest,
 ) (*adminv1.SuggestResponse, error) {
 	if textfile.Trim(req.GetSearch()) == "" {
 		return &adminv1.SuggestResponse{}, nil

@@ -106,7 +106,7 @@ func mayMatch(v storage.View, a netip.Addr, search *api.Search) bool {
 	}
 	address := a.String()
 	matches := func(name string, client lease.Key) bool {
-		return search.In(name, address, clientText(client))
+		return search.In(name, address, client.Field())
 	}
 	for _, r := range v.ZoneRecordsOf(a) {
 		if matches(r.Name, r.Client) {
@@ -123,13 +123,6 @@ func mayMatch(v storage.View, a netip.Addr, search *api.Search) bool {
 }
 
 // clientText returns a key as lists show it, or "" for no client.
-func clientText(client lease.Key) string {
-	if client == "" {
-		return ""
-	}
-	return client.String()
-}
-
 // fixedAddresses returns the addresses that may have a name without a lease or a record: the addresses of
 // nodes, and the addresses that the configuration reserves.
 func fixedAddresses(v storage.View) (out []netip.Addr) {
@@ -218,7 +211,7 @@ func dnsNamesOf(v storage.View, a netip.Addr) (out []nameEntry) {
 // dnsNameOf converts a zone record for the API.
 func dnsNameOf(conf *config.Compiled, r *zone.Record) nameEntry {
 	out := nameEntry{&adminv1.Name{
-		Name: r.Name, Address: r.Addr.String(), Client: clientText(r.Client),
+		Name: r.Name, Address: r.Addr.String(), Client: r.Client.Field(),
 		Records: recordsOf(r.Addr, r.Forward == zone.Present, r.Reverse == zone.Present),
 	}, r.Written}
 	if z, ok := conf.ZoneOf(r.Name); ok {

@@ -388,11 +388,7 @@ func (s *Service) describe(e *history.Entry) *adminv1.Event {
 		l := leases.EventOf(e)
 		out.Kind, out.Lease = adminv1.EventKind_EVENT_KIND_LEASE, l
 		out.Text = l.GetAddress() + " " + wordOf(l.GetKind().String(), "LEASE_EVENT_KIND_")
-		who := cmp.Or(l.GetHardwareAddress(), l.GetClient())
-		if l.GetHardwareAddress() == "" && e.What == history.Declined { // A probe found the address in use.
-			who = ""
-		}
-		if who != "" {
+		if who := cmp.Or(l.GetHardwareAddress(), l.GetClient()); who != "" {
 			out.Text += ": " + strings.TrimSpace(l.GetHostname()+" "+who)
 		}
 		out.Text += by

@@ -118,7 +118,7 @@ func EventOf(e *history.Entry) *adminv1.LeaseEvent {
 	circuit, remote := lease.RelayIDs(e.RelayInfo)
 	out := &adminv1.LeaseEvent{
 		Time: api.TimeOf(e.Wall), TimeReckoned: e.Reckoned, Kind: adminv1.LeaseEventKind(e.What),
-		Address: lease.FormatUnit(e.Addr, e.Bits), Client: e.Client.String(), Hostname: e.Hostname,
+		Address: lease.FormatUnit(e.Addr, e.Bits), Client: e.Client.Field(), Hostname: e.Hostname,
 		HardwareAddress: config.FormatHardware([]byte(e.CHAddr)),
 		StartTime:       api.TimeOf(wallOf(e, e.Start)), BookedTime: api.TimeOf(wallOf(e, e.Booked)),
 		Permanent: e.Booked == lease.Never, CircuitId: circuit, RemoteId: remote,

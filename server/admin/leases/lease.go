@@ -201,7 +201,7 @@ func (s *Service) holder(ctx context.Context, address, client string) (leaseSnap
 	if err != nil {
 		return k, err
 	}
-	held := k.lease.Client.String()
+	held := k.lease.Client.String() // It can be lease.NoClient.
 	if around := api.UnitOf(&k.lease); around != u {
 		return k, api.ErrState("PREFIX", u.String(), "lease "+u.String()+": part of "+around.String()+", which is "+
 			"delegated to "+held+": give the whole prefix")

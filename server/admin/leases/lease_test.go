@@ -311,3 +311,30 @@ func TestReads_WithoutQuorum(t *testing.T) {
 		t.Errorf("status: got %v, %v, want one without quorum", st, err)
 	}
 }
+
+// An address that is out of service although no client had it shows no client. The guard "-" expects that.
+func TestQuarantineLease_NoClient(t *testing.T) {
+	c := admintest.Sample(t)
+	c.Advance(2 * time.Hour)
+	c.Apply(storage.Conflict{Addr: netip.MustParseAddr("10.67.1.50")},
+		storage.TakeLease{Addr: netip.MustParseAddr("10.67.1.51"), Left: 900, Declined: true})
+	client := adminv1.NewLeaseServiceClient(admintest.Connect(t, c))
+	ctx := admintest.Deadline(t)
+	for _, address := range []string{"10.67.1.50", "10.67.1.51"} {
+		got, err := client.GetLease(ctx, &adminv1.GetLeaseRequest{Address: address})
+		if err != nil || got.GetLease().GetClient() != "" {
+			t.Errorf("%s: got %v and the error %v, want a lease without a client", address, got, err)
+		}
+	}
+	past, err := client.ListLeaseHistory(ctx, &adminv1.ListLeaseHistoryRequest{Address: "10.67.1.50"})
+	if err != nil || len(past.GetEvents()) != 1 || past.GetEvents()[0].GetClient() != "" {
+		t.Errorf("got %v and the error %v, want one event without a client", past, err)
+	}
+	if found, err := client.ListLeases(ctx, &adminv1.ListLeasesRequest{Search: "id:00"}); len(found.GetLeases()) > 0 {
+		t.Errorf("got %v and the error %v, want no lease with a client identifier", found, err)
+	}
+	for address, want := range map[string]codes.Code{"10.67.1.50": codes.OK, "10.67.1.5": codes.FailedPrecondition} {
+		req := &adminv1.DeleteLeaseRequest{Address: address, Force: true, ExpectedClient: "-"}
+		admintest.WantCode(t, admintest.ErrorOf(client.DeleteLease(ctx, req)), want)
+	}
+}

@@ -224,7 +224,7 @@ func (s *Service) matching(ctx context.Context, filter *api.LeaseFilter, names r
 // searchedFields sets the fields of out that a search reads, without the name of the reservation. It is
 // faster than LeaseOf, which converts times.
 func searchedFields(out *adminv1.Lease, l *lease.Lease) {
-	out.Address, out.Client = lease.FormatUnit(l.Addr, l.Bits), l.Client.String()
+	out.Address, out.Client = lease.FormatUnit(l.Addr, l.Bits), l.Client.Field()
 	out.HardwareAddress, out.Hostname = config.FormatHardware([]byte(l.CHAddr)), l.Hostname
 	out.CircuitId, out.RemoteId = lease.RelayIDs(l.RelayInfo)
 	out.VendorClass = lease.OctetsText(l.VendorClass)

@@ -1,4 +1,4 @@
-// Comparisons of addresses, ranges and prefixes of both IP versions.
+// Comparisons of addresses and prefixes of both IP versions.
 
 /**
  * bitsOf returns the network part of an address or a prefix as binary digits, after a mark for its IP
@@ -24,35 +24,11 @@ function bitsOf(place) {
     : "";
 }
 
-const octet = /(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)/.source;
-const ipv4 = new RegExp(`^(::ffff:)?(?<address>${octet}(\\.${octet}){3})$`, "i");
-
 /**
- * canonical returns an address or a prefix as the node writes it, or "" if a text is neither. A prefix with
- * only one address counts as that address.
+ * isPrefix reports whether a text has the form of a prefix. Only the node checks whether the prefix is valid.
  * @param {string} text
  */
-export function canonical(text) {
-  const [, typed = "", length] = text.trim().match(/^([\da-f.:]+)(?:\/(\d+))?$/i) ?? [];
-  const address = typed.match(ipv4)?.groups?.address ?? URL.parse(`http://[${typed}]`)?.hostname.slice(1, -1);
-  if (!address) return "";
-  const whole = address.includes(":") ? "128" : "32";
-  return !length || length === whole ? address : `${address}/${length}`;
-}
-
-/** @param {string} text */
-export const isPrefix = (text) => text.includes("/") && canonical(text) !== "";
+export const isPrefix = (text) => /^[\da-f]*[.:][\da-f.:]*\/\d+$/i.test(text.trim());
 
 /** @type {(outer: string, inner: string) => boolean} */
 export const contains = (outer, inner) => bitsOf(inner).startsWith(bitsOf(outer));
-
-/**
- * inRange reports whether an address lies in a range of the API, which is an address, FIRST-LAST or a prefix.
- * @type {(range: string, address: string) => boolean}
- */
-export function inRange(range, address) {
-  const [first, last] = range.split("-");
-  return last
-    ? bitsOf(first) <= bitsOf(address) && bitsOf(address) <= bitsOf(last)
-    : contains(first, address);
-}

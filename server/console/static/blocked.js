@@ -170,7 +170,7 @@ export function freeButton(blocked) {
     const remove = (b, dry) =>
       send.remove(pathOf("leases", b.address), {
         ...request,
-        expected_client: b.client,
+        expected_client: b.client || "-",
         validate_only: dry,
       });
     for (const b of booked) await remove(b, true);

@@ -10,7 +10,7 @@ import { pageNamed } from "./find.js";
 import { keepHistory, rowMenu, statusOf } from "./leases.js";
 import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
-import { keep, rarely } from "./refresh.js";
+import { keep } from "./refresh.js";
 import { readableKey, relayValue } from "./relayids.js";
 import { reservationOf, reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
@@ -46,11 +46,10 @@ export function device(place, what, _, left) {
   fill(title, "Device / ", el("span.mono", {}, what));
   const body = el("div", {});
   place.append(body);
-  const matchingSubnets = rarely(async (signal) => subnetsWith(await allSubnets(signal), what));
   const load = async (/** @type {AbortSignal} */ signal) => {
     const answer = await get("/v1/devices", { search: what }, signal);
     if (answer.devices.length) return answer;
-    return { ...answer, page: await pageNamed(what), subnets: await matchingSubnets(signal) };
+    return { ...answer, page: await pageNamed(what), subnets: subnetsWith(await allSubnets(signal), what) };
   };
   /** @type {ReturnType<typeof pageOfDevice> | undefined} */
   let shown;
@@ -183,6 +182,7 @@ function pageOfDevice(first, pageLeft) {
     { every: 10_000 });
   if (first.client || first.last_event || first.hardware_address)
     keepHistory(history, left, { client: first.key });
+  else if (first.leases.length) keepHistory(history, left, { address: first.key }); // of an unknown device
   else if (!first.duid)
     fill(history,
       el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device."));

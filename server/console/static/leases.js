@@ -1,11 +1,9 @@
 // The lease search, and the page of one address with its history and actions.
-import { canonical } from "./addresses.js";
-import { all, get, hasStatus, pathOf } from "./api.js";
+import { all, get, hasStatus, known, pathOf } from "./api.js";
 import { answerOf, blocksOf, freeButton } from "./blocked.js";
 import { ask } from "./dialog.js";
-import { ago, count, el, facts, fill, many, person, problem, span, word } from "./dom.js";
+import { ago, count, el, facts, fill, many, person, span, word } from "./dom.js";
 import { deviceOf, leasesOf, pageOf, pageOfSubnet } from "./links.js";
-import { addressLoader } from "./lookup.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
 import { relayValue } from "./relayids.js";
@@ -17,7 +15,6 @@ import { when } from "./times.js";
 import { showRefusal, view } from "./view.js";
 
 /** @typedef {import("./api.js").Message} Message */
-/** @typedef {import("./lookup.js").Address} Address */
 
 const families = { ADDRESS_FAMILY_IPV4: "IPv4", ADDRESS_FAMILY_IPV6: "IPv6" };
 const statuses = ["bound", "offered", "released", "expired", "declined"];
@@ -55,15 +52,6 @@ export function leases(place, _, parameters, left) {
 /** @type {(text?: string) => unknown} */
 const clipped = (text) => text && el("span.clipped", { title: text }, text);
 
-/** nobody is the client key of an address that was taken out of service while no client had it. */
-const nobody = "id:00666f756e6420696e20757365";
-
-/**
- * keyOf returns the client key of a lease or an event, or "" if it has no client.
- * @type {(l: Message) => string}
- */
-const keyOf = (l) => (l.client === nobody ? "" : l.client);
-
 /** @type {(id: string | undefined, text?: string) => unknown} */
 const deviceLink = (id, text = id) => id && el("a.mono", { href: deviceOf(id) }, text);
 
@@ -71,7 +59,7 @@ const deviceLink = (id, text = id) => id && el("a.mono", { href: deviceOf(id) },
  * cardOf returns the best identifier of the client of a lease.
  * @type {(l: Message) => string}
  */
-const cardOf = (l) => l.hardware_address || l.guid || keyOf(l);
+const cardOf = (l) => l.hardware_address || l.guid || l.client;
 
 // Each column of the list has a title, the field by which the node sorts it, and its cell.
 /** @type {[string, string, (l: Message) => unknown][]} */
@@ -177,30 +165,26 @@ export function statusOf(l) {
  * lease shows the page of an address.
  * @type {import("./links.js").Page}
  */
-export function lease(place, what, _, left) {
-  fill(place.children[0], el("a", { href: "#/leases" }, "Leases"), " / ", el("span.mono", {}, what));
-  const address = canonical(what);
-  if (!address) {
-    place.append(problem(`“${what}” is neither an address nor a prefix: use the form 10.67.0.100.`));
-    return;
-  }
+export function lease(place, address, _, left) {
+  fill(place.children[0], el("a", { href: "#/leases" }, "Leases"), " / ", el("span.mono", {}, address));
   const body = el("div", {});
   const history = el("div", {});
   place.append(body, history);
-  view(body, left, addressLoader(address), (found) => sectionsOf(address, found));
+  view(body, left, (signal) => known("/v1/addresses:find", { address }, signal), sectionsOf);
   // The body shows the refusal of a wrong address.
   keepHistory(history, left, { address }, { failed: (e) => hasStatus(e, 400) || showRefusal(history)(e) });
 }
 
-/** @type {(address: string, found: Address) => unknown} */
-function sectionsOf(address, found) {
-  const { lease: l, reservation: r, heard, exclusion, containsLeases } = found;
-  if (containsLeases && !r) {
+/** @type {(found: Message) => unknown} */
+function sectionsOf(found) {
+  const { address, lease: l, reservation: r, last_message: heard, exclusion } = found;
+  if (found.contains_leases && !r) {
     return el("p", {}, "Clients have or had parts of this prefix. ",
       el("a", { href: leasesOf(address) }, "Show their leases"));
   }
   return [
     exclusion &&
+      !l &&
       el("p.warn", {}, `The pools exclude ${exclusion}, so a device may have this address without a lease.`),
     blocksOf(r).map((b) => el("div.problem", {}, el("p", {}, answerOf(b)), freeButton([b]))),
     heard && el("p", {}, el("strong", {}, heard.summary)),
@@ -223,7 +207,6 @@ function factsOf(address, l, r) {
   const unit = l?.address ?? (r?.address === address ? address : r?.prefix);
   const prefix = ["Prefix", unit !== address && el("a.mono", { href: pageOf(unit) }, unit)];
   if (!l) return facts([["Status", unused], prefix, reserved]);
-  const key = keyOf(l);
   return facts([
     ["Status", statusOf(l)],
     ["Name", l.device_name],
@@ -231,14 +214,14 @@ function factsOf(address, l, r) {
     ["GUID", deviceLink(l.guid)],
     ["Vendor class", l.vendor_class],
     prefix,
-    ["Client", !key.startsWith("hw:") && deviceLink(key)],
+    ["Client", !l.client.startsWith("hw:") && deviceLink(l.client)],
     reserved,
     ["Circuit", relayValue(l.circuit_id)],
     ["Remote ID", relayValue(l.remote_id)],
     ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
     ["Since", both(l.start_time)],
-    ["Last change", key && both(l.last_time)],
-    ["Lease time", key && l.lease_time && span(l.lease_time)],
+    ["Last change", l.client && both(l.last_time)],
+    ["Lease time", l.client && l.lease_time && span(l.lease_time)],
     ["Lease ends", both(l.end_time)],
     [
       manual("operations/leases.md#lease-time-and-booking", "Booked until"),
@@ -250,13 +233,13 @@ function factsOf(address, l, r) {
 
 /**
  * leaseActions returns the actions on an address that the user's role allows, as pairs of title and function.
- * Each action asks for confirmation. l is the lease, if there is one. inPool matters only without a lease.
+ * Each action asks for confirmation. l is the lease, if there is one. inPool is false if it is not known.
  * @type {(address: string, l: Message | undefined, reserved: unknown, inPool?: boolean) =>
  *   import("./menu.js").Item[]}
  */
 export function leaseActions(address, l, reserved, inPool) {
   const at = pathOf("leases", address);
-  const holder = l && (l.device_name || l.hardware_address || keyOf(l));
+  const holder = l && (l.device_name || l.hardware_address || l.client);
   const prefix = address.includes("/");
   // The rights for a delegated prefix are those for its subnet.
   const place = (prefix && l?.subnet) || address;
@@ -264,8 +247,8 @@ export function leaseActions(address, l, reserved, inPool) {
   const declined = l?.status === "LEASE_STATUS_DECLINED";
   // still booked for its last client
   const booked = l && !bound && !declined && Date.parse(l.reusable_time) > Date.now();
-  const available = !declined && !booked && (l || reserved || inPool);
-  const guard = { expected_client: l?.client || undefined };
+  const available = !declined && !booked && (reserved || inPool);
+  const guard = { expected_client: l ? l.client || "-" : undefined };
   /** @type {import("./menu.js").Item[]} */
   const items = [];
   /** @type {(title: string, question: string, content: unknown, act: import("./dialog.js").Act) => void} */
@@ -318,9 +301,9 @@ export function leaseActions(address, l, reserved, inPool) {
   return items;
 }
 
-/** @type {(address: string, found: Address) => HTMLElement} */
-function actions(address, { lease: l, reservation: r, inPool }) {
-  const device = l && (l.hardware_address || keyOf(l));
+/** @type {(address: string, found: Message) => HTMLElement} */
+function actions(address, { lease: l, reservation: r, in_pool: inPool }) {
+  const device = l && (l.hardware_address || l.client);
   return el("div.row", {},
     leaseActions(address, l, r, inPool).map(([title, act, grave]) =>
       el(grave ? "button.grave" : "button", { onclick: act }, title)),
@@ -372,7 +355,7 @@ function historyOf(whose, { items, rest, gaps, begin_time: since, node_name: nod
           el("span.tight", { "data-sort": Date.parse(e.time) }, when(e.time)),
           word(e.kind, "LEASE_EVENT_KIND_"),
           whose.address
-            ? deviceLink(keyOf(e) || e.hardware_address, e.hardware_address || e.client)
+            ? deviceLink(e.client || e.hardware_address, e.hardware_address || e.client)
             : el("a.mono", { href: pageOf(e.address) }, e.address),
           e.hostname,
           clipped(e.vendor_class),

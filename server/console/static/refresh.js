@@ -144,19 +144,3 @@ export function keep(place, left, load, draw,
   look();
   return renew;
 }
-
-/**
- * rarely returns a function that repeats the last result of load for half a minute. It is for data that is
- * expensive to load, and seldom changes.
- * @type {<T>(load: (signal: AbortSignal) => Promise<T>) => (signal: AbortSignal) => Promise<T>}
- */
-export function rarely(load) {
-  /** @type {{data: any, until: number} | undefined} */
-  let last;
-  return async (signal) => {
-    if (last && Date.now() < last.until) return last.data;
-    const data = await load(signal);
-    last = { data, until: Date.now() + restMax };
-    return data;
-  };
-}

@@ -18,7 +18,7 @@ func (k *Block) Holder() string {
 	if k.onOneCard() {
 		return k.Lease.Client.String()
 	}
-	return cmp.Or(lease.FormatHardware([]byte(k.Lease.CHAddr)), k.Lease.Client.String())
+	return cmp.Or(lease.FormatHardware([]byte(k.Lease.CHAddr)), k.Lease.Client.Field(), "an unknown device")
 }
 
 func (k *Block) onOneCard() bool {
@@ -108,8 +108,10 @@ func describeQuarantine(l *lease.Lease, byOperator bool) string {
 	switch {
 	case byOperator:
 		return "an operator has quarantined it"
-	case storage.FoundInUse(l):
+	case l.Client == lease.FoundInUse:
 		return "a node found it in use"
+	case l.Client == lease.DeclinedElsewhere:
+		return "the former server had taken it out of service"
 	}
 	return l.Client.String() + " found it in use"
 }

@@ -128,6 +128,7 @@ http:
     - {selector: port67.admin.v1.SourceService.ForgetSync, post: "/v1/sync:forget", body: "*"}
 
     - {selector: port67.admin.v1.SearchService.Suggest, get: /v1/suggestions}
+    - {selector: port67.admin.v1.SearchService.FindAddress, get: "/v1/addresses:find"}
 
     - {selector: port67.admin.v1.SubnetService.ListSubnets, get: /v1/subnets}
     - {selector: port67.admin.v1.SubnetService.GetSubnet, get: "/v1/subnets/{prefix=*/**}"}
