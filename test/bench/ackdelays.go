@@ -47,10 +47,10 @@ func measureAckDelays(ctx context.Context, opts options, found map[string][]figu
 					return fmt.Errorf("%s: %w", ackDelays, err)
 				}
 				f.Costs = append(f.Costs, cost{ackFigure(rate, whose), 1000 * delay.Seconds()})
+				if opts.verbose {
+					fmt.Printf("%s%s at %d/s: %v\n", ackDelays, whose, rate, delay.Round(time.Microsecond))
+				}
 			}
-		}
-		if opts.verbose {
-			fmt.Printf("%s: %v\n", ackDelays, f.Costs)
 		}
 		found[ackDelays] = append(found[ackDelays], f)
 	}
