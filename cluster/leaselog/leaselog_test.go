@@ -134,7 +134,7 @@ func TestRestart(t *testing.T) {
 
 func TestFiles_ByDayAndSize(t *testing.T) {
 	w := newWorld(t)
-	w.max, w.keep = 400, 1
+	w.max, w.keep = 360, 1
 	w.happen(1, history.Bound, history.Renewed, history.Renewed)
 	l := w.start()
 	l.round()

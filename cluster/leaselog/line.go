@@ -93,7 +93,7 @@ func lineOf(r *history.Record) (l line, ok bool) {
 		return l, false
 	}
 	l.Address, l.Hardware = lease.FormatUnit(r.Addr, r.Bits), config.FormatHardware([]byte(r.CHAddr))
-	l.Client, l.Hostname, l.Author = r.Client.String(), r.Hostname, r.Author
+	l.Client, l.Hostname, l.Author = r.Client.Field(), r.Hostname, r.Author
 	l.StartTime, l.BookedTime, l.Permanent = wallOf(r, r.Start), wallOf(r, r.Booked), r.Booked == lease.Never
 	if r.AckedTime != 0 && r.AckedTime != lease.Infinite {
 		l.LeaseTime = fmt.Sprintf("%ds", r.AckedTime)

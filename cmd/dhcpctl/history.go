@@ -14,6 +14,7 @@ import (
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // historyLimit is the default number of events to show.
@@ -162,8 +163,8 @@ func historyTable(inv *invocation.Invocation, all *adminv1.ListLeaseHistoryRespo
 				told = output.Span(e.GetLeaseTime())
 			}
 			table.Add(eventTime(e), enumWord(e.GetKind(), "LEASE_EVENT_KIND_"), e.GetAddress(),
-				output.OrNone(e.GetClient()), output.OrNone(e.GetHostname()), eventUntil(e),
-				output.OrNone(e.GetHardwareAddress()), told,
+				output.OrNone(cmp.Or(e.GetClient(), e.GetHardwareAddress())), output.OrNone(e.GetHostname()),
+				eventUntil(e), output.OrNone(e.GetHardwareAddress()), told,
 				output.OrNone(output.Clock(e.GetStartTime())), output.OrNone(relayValue(e.GetCircuitId())),
 				output.OrNone(relayValue(e.GetRemoteId())), output.OrNone(e.GetAuthor()), e.GetLogIndex(),
 				output.OrNone(e.GetVendorClass()))
@@ -279,7 +280,7 @@ func holdingLine(h *adminv1.LeaseHolding, ofAddress bool) string {
 	e := h.GetEvent()
 	who := e.GetAddress()
 	if ofAddress {
-		who = cmp.Or(e.GetClient(), output.UnknownDevice)
+		who = cmp.Or(e.GetClient(), lease.UnknownDevice)
 		if e.GetHostname() != "" {
 			who = e.GetHostname() + " (" + who + ")"
 		}

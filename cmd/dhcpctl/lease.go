@@ -367,7 +367,10 @@ without-quorum, every node must always confirm.`,
 			if err != nil {
 				return err
 			}
-			question := "Delete the lease of " + args[0] + "? Its last client was " + output.LeaseOwner(l) + "."
+			question := "Delete the lease of " + args[0] + "?"
+			if l.GetClient() != "" {
+				question += " Its last client was " + output.LeaseOwner(l) + "."
+			}
 			if force {
 				question = "Delete the lease of " + args[0] + "? Is " + output.LeaseOwner(l) +
 					" off, so that nobody uses it?"

@@ -155,7 +155,10 @@ func (k Key) Hardware() (htype uint8, addr []byte, ok bool) {
 	return k[1], []byte(k[2:]), true
 }
 
-// NoClient is the text of a Key that identifies no client.
+// UnknownDevice is the text of FoundInUse and DeclinedElsewhere in sentences.
+const UnknownDevice = "an unknown device"
+
+// NoClient is the value of the API's expected_client for a lease without a client.
 const NoClient = "-"
 
 // Field returns the text of k for a field of the API, which is empty if k identifies no client.
@@ -167,11 +170,14 @@ func (k Key) Field() string {
 }
 
 // String returns the readable form that ParseKey accepts: hw:1:02:00:00:00:00:01, id:01aabbcc,
-// duid:0003…/na:1 for an IA_NA, duid:0003…/pd:1 for an IA_PD, or duid:0003…. It returns NoClient if k
-// identifies no client.
+// duid:0003…/na:1 for an IA_NA, duid:0003…/pd:1 for an IA_PD, or duid:0003…. A Key that identifies no client
+// gives a text that ParseKey refuses.
 func (k Key) String() string {
-	if !k.IsClient() {
-		return NoClient
+	switch k {
+	case "":
+		return "-"
+	case FoundInUse, DeclinedElsewhere:
+		return UnknownDevice
 	}
 	if duid := k.DUID(); duid != "" && k[0] != kindClientID {
 		text := duidPrefix + hex.EncodeToString([]byte(duid))

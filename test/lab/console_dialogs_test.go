@@ -163,8 +163,10 @@ func TestConsole_Absent(t *testing.T) {
 	for _, address := range []string{"10.70.0.100", "2001:db8:70::5", "2001:db8:1000::/56"} {
 		b.anew("leases/"+address, "No client has this address.")
 	}
+	b.reads("main", "No configured subnet contains it.")
+	b.log.provoke(refusalErrors(400, `/v1/(addresses:find|leases:history)\?address=(10.70.0.999|\.\.)`))
 	for _, text := range []string{"10.70.0.999", ".."} {
-		b.anew("leases/"+text, "is neither an address nor a prefix")
+		b.anew("leases/"+text, "is not an IP address")
 	}
 	b.ctl("reservation", "add", "--address", "2001:db8:71::50", "--client-id", "duid:00030001026700000a01")
 	b.anew("leases/2001:DB8:71:0::50", "Delete reservation")

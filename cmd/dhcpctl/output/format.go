@@ -10,6 +10,7 @@ import (
 
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/lease"
 )
 
 // DescribeBlock says what blocks a reserved address or prefix, and the remedy if there is one.
@@ -28,15 +29,12 @@ func LeaseUntil(l *adminv1.Lease) string {
 	return OrNone(Clock(l.GetBookedTime()))
 }
 
-// UnknownDevice stands for the client of an address that was taken out of service while no client had it.
-const UnknownDevice = "an unknown device"
-
 // LeaseOwner returns the client of a lease for display, with its host name if known.
 func LeaseOwner(l *adminv1.Lease) string {
 	if DeviceName(l) != "" {
 		return DeviceName(l) + " (" + l.GetClient() + ")"
 	}
-	return cmp.Or(l.GetClient(), l.GetHardwareAddress(), UnknownDevice)
+	return cmp.Or(l.GetClient(), l.GetHardwareAddress(), lease.UnknownDevice)
 }
 
 // Join joins words for a sentence.

@@ -88,8 +88,10 @@ type FindAddressResponse struct {
 	InPool bool `protobuf:"varint,6,opt,name=in_pool,json=inPool,proto3" json:"in_pool,omitempty"`
 	// contains_leases is true for a prefix that has no lease, but contains addresses or prefixes with leases.
 	ContainsLeases bool `protobuf:"varint,7,opt,name=contains_leases,json=containsLeases,proto3" json:"contains_leases,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// subnet is as in Lease.
+	Subnet        string `protobuf:"bytes,8,opt,name=subnet,proto3" json:"subnet,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FindAddressResponse) Reset() {
@@ -169,6 +171,13 @@ func (x *FindAddressResponse) GetContainsLeases() bool {
 		return x.ContainsLeases
 	}
 	return false
+}
+
+func (x *FindAddressResponse) GetSubnet() string {
+	if x != nil {
+		return x.Subnet
+	}
+	return ""
 }
 
 type SuggestRequest struct {
@@ -392,7 +401,7 @@ const file_admin_v1_search_proto_rawDesc = "" +
 	"\x15admin/v1/search.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/lease.proto\x1a\x1aadmin/v1/reservation.proto\"D\n" +
 	"\x12FindAddressRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xbe\x02\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xd6\x02\n" +
 	"\x13FindAddressResponse\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12,\n" +
 	"\x05lease\x18\x02 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x12?\n" +
@@ -400,7 +409,8 @@ const file_admin_v1_search_proto_rawDesc = "" +
 	"\vreservation\x18\x04 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1c\n" +
 	"\texclusion\x18\x05 \x01(\tR\texclusion\x12\x17\n" +
 	"\ain_pool\x18\x06 \x01(\bR\x06inPool\x12'\n" +
-	"\x0fcontains_leases\x18\a \x01(\bR\x0econtainsLeases\"(\n" +
+	"\x0fcontains_leases\x18\a \x01(\bR\x0econtainsLeases\x12\x16\n" +
+	"\x06subnet\x18\b \x01(\tR\x06subnet\"(\n" +
 	"\x0eSuggestRequest\x12\x16\n" +
 	"\x06search\x18\x01 \x01(\tR\x06search\"\x89\x01\n" +
 	"\x0fSuggestResponse\x12:\n" +

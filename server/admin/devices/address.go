@@ -41,9 +41,8 @@ func (s Searches) FindAddress(ctx context.Context, req *adminv1.FindAddressReque
 		LastMessage: leased.GetLastMessage(),
 		Reservation: devices.reservationAround(&now, u.Prefix()),
 	}
-	if u.Bits == 0 {
-		resp.Exclusion, resp.InPool = placeOf(now.Compiled, u.Addr)
-	} else if leased == nil {
+	addPlace(resp, now.Compiled, u)
+	if u.Bits > 0 && leased == nil {
 		resp.ContainsLeases = devices.hasLeaseIn(ctx, u.Prefix())
 	}
 	return resp, ctx.Err()
@@ -71,20 +70,23 @@ func (s *Service) reservationAround(now *configs.State, p netip.Prefix) *adminv1
 	return nil
 }
 
-// placeOf returns the excluded range that contains a, and whether a pool has a. c may be nil.
-func placeOf(c *config.Compiled, a netip.Addr) (exclusion string, inPool bool) {
+// addPlace adds the subnet of u to resp and, for an address, its exclusion or pool. c may be nil.
+func addPlace(resp *adminv1.FindAddressResponse, c *config.Compiled, u api.Unit) {
 	if c == nil {
-		return "", false
+		return
 	}
-	sub, ok := c.SubnetOf(a)
+	sub, ok := c.SubnetOf(u.Addr)
 	if !ok {
-		return "", false
+		return
 	}
-	if i := slices.IndexFunc(sub.Exclude, func(r config.AddrRange) bool { return r.Contains(a) }); i >= 0 {
-		return sub.Exclude[i].String(), false
+	resp.Subnet = sub.Home().Prefix.String()
+	if u.Bits > 0 {
+		return
 	}
-	_, inPool = sub.PoolOf(a)
-	return "", inPool
+	_, resp.InPool = sub.PoolOf(u.Addr)
+	if i := slices.IndexFunc(sub.Exclude, func(r config.AddrRange) bool { return r.Contains(u.Addr) }); i >= 0 {
+		resp.Exclusion = sub.Exclude[i].String()
+	}
 }
 
 // hasLeaseIn reports whether an address or a prefix in p has a lease.

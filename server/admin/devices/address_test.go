@@ -25,6 +25,7 @@ func describeAddress(resp *adminv1.FindAddressResponse) string {
 	add("blocked", r.GetBlocked() != nil)
 	add("excluded "+resp.GetExclusion(), resp.GetExclusion() != "")
 	add("in pool", resp.GetInPool())
+	add("no subnet", resp.GetSubnet() == "")
 	add("contains leases", resp.GetContainsLeases())
 	return strings.Join(words, ", ")
 }
@@ -70,11 +71,11 @@ subnets:
 		" 10.67.1.77/32":          "10.67.1.77, in pool",
 		"::ffff:10.67.1.55":       "10.67.1.55, excluded 10.67.1.50-10.67.1.59",
 		"10.67.9.9":               "10.67.9.9",
-		"192.0.2.1":               "192.0.2.1",
+		"192.0.2.1":               "192.0.2.1, no subnet",
 		"10.67.0.100":             "10.67.0.100, reserved 10.67.0.100",
 		"10.67.1.6":               "10.67.1.6, lease 10.67.1.6, in pool",
 		"10.67.1.5":               "10.67.1.5, lease 10.67.1.5, reserved 10.67.1.5, blocked",
-		"10.68.0.11":              "10.68.0.11, lease 10.68.0.11",
+		"10.68.0.11":              "10.68.0.11, lease 10.68.0.11, no subnet",
 		"2001:DB8:67:0::9":        "2001:db8:67::9, " + router,
 		"2001:db8:201f::1":        "2001:db8:201f::1, " + router,
 		"2001:db8:2010::/48":      "2001:db8:2010::/48, " + router,

@@ -156,7 +156,7 @@ func leaseIdentifiers(l *lease.Lease) (traits []deviceIdentifier) {
 	if l.Client.IsClient() {
 		traits = append(traits, deviceIdentifier{byClient, string(l.Client)})
 	}
-	if len(traits) == 0 && l.Status == lease.Declined {
+	if len(traits) == 0 && l.Addr.IsValid() {
 		return []deviceIdentifier{{byPlace, l.Addr.String()}}
 	}
 	return traits

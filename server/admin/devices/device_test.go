@@ -297,8 +297,41 @@ func TestFindDevices_QuarantineWithoutClient(t *testing.T) {
 		if d.GetKey() != key || d.GetClient() != "" || len(d.GetLeases()) != 1 {
 			t.Errorf("%s: got %v, want the key %s, no client and one lease", address, d, key)
 		}
-		if want := address + " is out of service"; !strings.HasPrefix(strings.Join(d.GetAdvice(), " "), want) {
-			t.Errorf("%s: got the advice %q, want %q first", address, d.GetAdvice(), want)
+		if want := address + " is out of service"; len(d.GetAdvice()) != 1 || !strings.HasPrefix(d.GetAdvice()[0], want) {
+			t.Errorf("%s: got the advice %q, want only %q", address, d.GetAdvice(), want)
 		}
+	}
+}
+
+// An address that was leased before its quarantine keeps a lease without a client when the quarantine ends.
+func TestFindDevices_EndedQuarantineWithoutClient(t *testing.T) {
+	c := admintest.Sample(t)
+	c.Advance(48 * time.Hour)
+	a := netip.MustParseAddr("10.67.1.6")
+	for _, r := range c.Apply(storage.Conflict{Addr: a}, storage.ClearDeclined{Addr: a}) {
+		if r.Refusal != storage.Granted {
+			t.Fatal(r.Detail)
+		}
+	}
+	api := adminv1.NewDeviceServiceClient(admintest.Connect(t, c))
+	found, err := api.FindDevices(admintest.Deadline(t), &adminv1.FindDevicesRequest{Search: a.String()})
+	if err != nil || len(found.GetDevices()) != 1 || found.GetDevices()[0].GetKey() != a.String() {
+		t.Errorf("got %v and the error %v, want one device with the key %v", found, err, a)
+	}
+	list, err := api.ListDevices(admintest.Deadline(t), &adminv1.ListDevicesRequest{Search: a.String()})
+	if err != nil || len(list.GetDevices()) > 0 {
+		t.Errorf("got the list %v and the error %v, want no device", list, err)
+	}
+}
+
+// A search for a reserved address in quarantine finds only the reserved device.
+func TestFindDevices_ReservedAddressInQuarantine(t *testing.T) {
+	c := admintest.Sample(t)
+	c.Advance(2 * time.Hour)
+	c.Apply(storage.Conflict{Addr: netip.MustParseAddr("10.67.0.100")})
+	found, err := adminv1.NewDeviceServiceClient(admintest.Connect(t, c)).FindDevices(admintest.Deadline(t),
+		&adminv1.FindDevicesRequest{Search: "10.67.0.100"})
+	if err != nil || len(found.GetDevices()) != 1 || found.GetDevices()[0].GetReservations()[0].GetBlocked() == nil {
+		t.Errorf("got %v and the error %v, want one device whose reserved address is blocked", found, err)
 	}
 }

@@ -59,7 +59,8 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 			bound[strings.Contains(l.GetAddress(), ":")] = true
 		}
 	}
-	if len(d.last)+len(bound) == 0 && d.identifiers[0].kind != byPlace && d.out.GetBlock() == nil {
+	squats := slices.ContainsFunc(d.has, func(l lease.Lease) bool { return !l.Client.IsClient() })
+	if len(d.last)+len(bound) == 0 && d.identifiers[0].kind != byPlace && d.out.GetBlock() == nil && !squats {
 		advice = append(advice, "Restart the device. If still no message arrives, check its switch, VLAN and "+
 			"relay agent.")
 	}

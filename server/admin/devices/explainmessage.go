@@ -403,7 +403,7 @@ func (d *messageBuilder) followLease(l *lease.Lease, heard, located bool) {
 
 // assumeClientID uses the client identifier in k, if the request describes a DHCPv4 client without one.
 func (d *messageBuilder) assumeClientID(k lease.Key, source string) {
-	if d.req.GetClientId() == "" && d.req.GetDuid() == "" && k != "" && !k.IsHardware() &&
+	if d.req.GetClientId() == "" && d.req.GetDuid() == "" && k.IsClient() && !k.IsHardware() &&
 		d.req.GetMessage() != "bootp" {
 		d.clientID = k.Identifier()
 		d.assumed = append(d.assumed, "client identifier "+hex.EncodeToString(d.clientID)+", as in its "+source)

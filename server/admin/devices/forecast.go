@@ -66,7 +66,7 @@ func (d *device) question(ipv6 bool, link string) (*adminv1.ExplainRequest, *adm
 		return req, f
 	}
 	req.Hardware = config.FormatHardware([]byte(l.CHAddr))
-	if id := l.Client.Identifier(); l.Client == lease.ClientIDKey(id) {
+	if id := l.Client.Identifier(); l.Client.IsClient() && l.Client == lease.ClientIDKey(id) {
 		req.ClientId = hex.EncodeToString(id)
 	}
 	if link != "" { // Otherwise explain recalls option 82.

@@ -48,6 +48,9 @@ func (s *Service) match(ctx context.Context, now *configs.State, w *deviceQuery)
 	named := w.senders(heard.exact)
 	found := s.exactLeases(ctx, w, named)
 	promised := s.findReservations(now, w, w.both || len(found) == 0)
+	if len(promised.exact) > 0 { // The reserved device shows that its address is out of service.
+		found = slices.DeleteFunc(found, func(l lease.Lease) bool { return !l.Client.IsClient() && l.CHAddr == "" })
+	}
 	// An address belongs to the device that has it, and not to the clients that request it.
 	if w.unit.Addr.IsValid() && len(found)+len(promised.exact) == 0 {
 		heard = s.findMessages(ctx, w)

@@ -199,7 +199,7 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 				t.seen = dates.Wall(l.Last)
 			}
 			switch status := l.StatusAt(r.now.Now); {
-			case status == lease.Declined || l.Client == "":
+			case status == lease.Declined || !l.Client.IsClient():
 				continue
 			case status == lease.Bound:
 				t.kind = boundLease

@@ -122,7 +122,6 @@ func mayMatch(v storage.View, a netip.Addr, search *api.Search) bool {
 	return matches(name, l.Client) || search.HasSenders() && matches(name, "")
 }
 
-// clientText returns a key as lists show it, or "" for no client.
 // fixedAddresses returns the addresses that may have a name without a lease or a record: the addresses of
 // nodes, and the addresses that the configuration reserves.
 func fixedAddresses(v storage.View) (out []netip.Addr) {

@@ -1,6 +1,7 @@
 package leases
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"net/netip"
@@ -201,15 +202,23 @@ func (s *Service) holder(ctx context.Context, address, client string) (leaseSnap
 	if err != nil {
 		return k, err
 	}
-	held := k.lease.Client.String() // It can be lease.NoClient.
+	held := k.lease.Client.String()
 	if around := api.UnitOf(&k.lease); around != u {
 		return k, api.ErrState("PREFIX", u.String(), "lease "+u.String()+": part of "+around.String()+", which is "+
 			"delegated to "+held+": give the whole prefix")
 	}
-	if client != "" && client != held {
+	if !isExpected(k.lease.Client, client) {
+		if client == lease.NoClient {
+			client = lease.UnknownDevice
+		}
 		return k, api.ErrState("HOLDER", u.String(), "lease "+u.String()+": held by "+held+", not by "+client)
 	}
 	return k, nil
+}
+
+// isExpected reports whether the field expected_client of a request admits the client k.
+func isExpected(k lease.Key, expected string) bool {
+	return expected == "" || expected == cmp.Or(k.Field(), lease.NoClient)
 }
 
 // ReleaseLease releases a lease at an operator's request.
@@ -316,7 +325,7 @@ func (s *Service) QuarantineLease(ctx context.Context, req *adminv1.QuarantineLe
 			subject+": delegated prefixes cannot be taken out of service, "+
 				"only addresses: add it to exclude in the configuration of its subnet")
 	}
-	if want := req.GetExpectedClient(); want != "" && want != l.Client.String() {
+	if want := req.GetExpectedClient(); !isExpected(l.Client, want) {
 		return nil, api.ErrState("HOLDER", a.String(), subject+": not held by "+want)
 	}
 	if outlook.Refusal != storage.Granted {

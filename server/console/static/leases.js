@@ -142,7 +142,8 @@ const listOf = (wanted, order) => ({
 
 /** @param {Message} l */
 export function rowMenu(l) {
-  const items = () => leaseActions(l.address, l, l.reserved);
+  const where = { subnet: l.subnet, in_pool: Boolean(l.subnet) }; // A list does not name the pools.
+  const items = () => leaseActions(l.address, l, l.reserved, where);
   return items().length > 0 && menu(l.address, items);
 }
 
@@ -188,12 +189,13 @@ function sectionsOf(found) {
       el("p.warn", {}, `The pools exclude ${exclusion}, so a device may have this address without a lease.`),
     blocksOf(r).map((b) => el("div.problem", {}, el("p", {}, answerOf(b)), freeButton([b]))),
     heard && el("p", {}, el("strong", {}, heard.summary)),
-    l || r ? factsOf(address, l, r) : el("p.faint", {}, unused),
+    l || r ? factsOf(address, l, r) : el("p.faint", {}, unused, !found.subnet && outside),
     actions(l?.address ?? address, found),
   ];
 }
 
 const unused = "No client has this address.";
+const outside = " No configured subnet contains it.";
 
 /** @type {(time?: string) => unknown} */
 const both = (time) => time && [ago(time), el("span.faint", {}, ` · ${when(time)}`)];
@@ -233,21 +235,22 @@ function factsOf(address, l, r) {
 
 /**
  * leaseActions returns the actions on an address that the user's role allows, as pairs of title and function.
- * Each action asks for confirmation. l is the lease, if there is one. inPool is false if it is not known.
- * @type {(address: string, l: Message | undefined, reserved: unknown, inPool?: boolean) =>
+ * Each action asks for confirmation. l is the lease, if there is one. where has the fields subnet and in_pool
+ * of FindAddress.
+ * @type {(address: string, l: Message | undefined, reserved: unknown, where: Message) =>
  *   import("./menu.js").Item[]}
  */
-export function leaseActions(address, l, reserved, inPool) {
+function leaseActions(address, l, reserved, { subnet, in_pool: inPool }) {
   const at = pathOf("leases", address);
   const holder = l && (l.device_name || l.hardware_address || l.client);
   const prefix = address.includes("/");
   // The rights for a delegated prefix are those for its subnet.
-  const place = (prefix && l?.subnet) || address;
+  const place = (prefix && subnet) || address;
   const bound = l?.status === "LEASE_STATUS_BOUND";
   const declined = l?.status === "LEASE_STATUS_DECLINED";
   // still booked for its last client
   const booked = l && !bound && !declined && Date.parse(l.reusable_time) > Date.now();
-  const available = !declined && !booked && (reserved || inPool);
+  const available = !declined && !booked && (bound || reserved || inPool);
   const guard = { expected_client: l ? l.client || "-" : undefined };
   /** @type {import("./menu.js").Item[]} */
   const items = [];
@@ -256,8 +259,8 @@ export function leaseActions(address, l, reserved, inPool) {
     const grave = title === "Delete";
     items.push([title, () => ask(question, content, title, act, grave), grave]);
   };
-  if (mayAt("ROLE_EDITOR", place) && !reserved && !declined) {
-    items.push(["Reserve", () => reserve(reservationOf(address, l))]);
+  if (mayAt("ROLE_EDITOR", place) && subnet && !reserved && !declined) {
+    items.push(["Reserve", () => reserve(reservationOf(address, l ?? { subnet }))]);
   }
   if (!mayAt("ROLE_OPERATOR", place)) return items;
   if (bound) {
@@ -302,10 +305,11 @@ export function leaseActions(address, l, reserved, inPool) {
 }
 
 /** @type {(address: string, found: Message) => HTMLElement} */
-function actions(address, { lease: l, reservation: r, in_pool: inPool }) {
+function actions(address, found) {
+  const { lease: l, reservation: r } = found;
   const device = l && (l.hardware_address || l.client);
   return el("div.row", {},
-    leaseActions(address, l, r, inPool).map(([title, act, grave]) =>
+    leaseActions(address, l, r, found).map(([title, act, grave]) =>
       el(grave ? "button.grave" : "button", { onclick: act }, title)),
     r &&
       mayChangeReservation(r) && [

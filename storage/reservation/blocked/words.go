@@ -18,7 +18,7 @@ func (k *Block) Holder() string {
 	if k.onOneCard() {
 		return k.Lease.Client.String()
 	}
-	return cmp.Or(lease.FormatHardware([]byte(k.Lease.CHAddr)), k.Lease.Client.Field(), "an unknown device")
+	return cmp.Or(lease.FormatHardware([]byte(k.Lease.CHAddr)), k.Lease.Client.String())
 }
 
 func (k *Block) onOneCard() bool {
