@@ -83,9 +83,14 @@ func (s *Server) serve(ctx context.Context, begin Begin, in Datagram) outcome.Ou
 	if p == nil {
 		return o
 	}
-	c, within := p.Proposal()
-	waiting, cancel := s.clock.WithTimeout(ctx, within)
-	p.Store(s.proposer.Propose(waiting, c))
-	cancel()
+	s.commit(ctx, p)
 	return p.Finish(ctx)
+}
+
+// commit passes the proposal of p to the Proposer, and stores the result.
+func (s *Server) commit(ctx context.Context, p Pending) {
+	c, within := p.Proposal()
+	ctx, cancel := s.clock.WithTimeout(ctx, within)
+	defer cancel()
+	p.Store(s.proposer.Propose(ctx, c))
 }

@@ -124,7 +124,8 @@ func (s *Server) probeInPath(ctx context.Context, b *buffers4, tries int) (dhcp4
 	if s.tooOld(&b.in) {
 		return dhcp4.Unprobed, outcome.TooOld
 	}
-	return s.found(ctx, target, &answer, string(b.query.Hardware())), 0
+	found := s.noteAnswer(target, &answer)
+	return s.heedAnswer(ctx, target.Addr, found, &answer, string(b.query.Hardware())), 0
 }
 
 // ask probes targets. It returns one answer for each. A brief ping that cannot be sent is only counted,
@@ -144,34 +145,50 @@ func (s *Server) ask(ctx context.Context, targets []dhcp4.Probe) []ProbeAnswer {
 	return answers
 }
 
-// found records the answer to target, and returns its meaning. An answer from own, a hardware address, counts
-// as silence. If no client should have the address, found quarantines it.
-func (s *Server) found(ctx context.Context, target dhcp4.Probe, answer *ProbeAnswer, own string,
-) dhcp4.Finding {
-	a := target.Addr
+// noteAnswer records the answer to target, and returns its meaning.
+func (s *Server) noteAnswer(target dhcp4.Probe, answer *ProbeAnswer) dhcp4.Finding {
 	var pool netip.Addr
-	conflicts, subnet := false, ""
 	s.reader.Read(func(v storage.View) {
-		if v.Config() == nil {
-			return
-		}
-		if sub, ok := v.Config().SubnetOf(a); ok {
-			subnet = sub.Prefix.String()
-			if p, ok := sub.PoolOf(a); ok {
+		if sub, ok := subnetOf(v, target.Addr); ok {
+			if p, ok := sub.PoolOf(target.Addr); ok {
 				pool = p.Range.First
 			}
 		}
-		conflicts = dhcp4.Conflicts(v, a, answer.Hardware)
 	})
-	found := s.probes.note(target, pool, answer)
+	return s.probes.note(target, pool, answer)
+}
+
+// subnetOf returns the subnet of a, if there is a configuration.
+func subnetOf(v storage.View, a netip.Addr) (*config.CompiledSubnet, bool) {
+	if v.Config() == nil {
+		return nil, false
+	}
+	return v.Config().SubnetOf(a)
+}
+
+// heedAnswer acts on the finding for a, and returns it. An answer from own, a hardware address, counts as
+// silence. If no client should have the address, heedAnswer quarantines it.
+func (s *Server) heedAnswer(ctx context.Context, a netip.Addr, found dhcp4.Finding, answer *ProbeAnswer,
+	own string,
+) dhcp4.Finding {
+	if !answer.InUse {
+		return found
+	}
+	var conflicts bool
+	var subnet string
+	s.reader.Read(func(v storage.View) {
+		if sub, ok := subnetOf(v, a); ok {
+			subnet = sub.Prefix.String()
+			conflicts = dhcp4.Conflicts(v, a, answer.Hardware)
+		}
+	})
 	who := config.FormatHardware([]byte(answer.Hardware))
 	switch {
-	case !answer.InUse:
 	case own != "" && answer.Hardware == own: // W-013, W-014
 		return dhcp4.Silent
 	case found == dhcp4.Doubtful:
 		s.warnDoubtful(a, subnet, who, answer.By)
-	case found == dhcp4.Pinged || answer.Unconfirmed:
+	case found == dhcp4.Pinged:
 		s.tellAnswer(a, subnet, who, answer.By)
 	case conflicts:
 		s.quarantine(ctx, a, subnet, answer)
@@ -235,8 +252,12 @@ func (s *Server) ProbeAhead(ctx context.Context) {
 		return
 	}
 	answers := s.ask(ctx, targets)
-	for i := range targets {
-		s.found(ctx, targets[i], &answers[i], "")
+	for i := range targets { // Only all answers together show a router with proxy ARP.
+		s.noteAnswer(targets[i], &answers[i])
+	}
+	for i, target := range targets {
+		found, _ := s.probes.Of(target.Addr)
+		s.heedAnswer(ctx, target.Addr, found, &answers[i], "")
 	}
 }
 

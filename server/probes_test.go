@@ -127,6 +127,26 @@ func TestProbe_ProxyARPAfterARecovery(t *testing.T) {
 	}
 }
 
+// After a recovery, a host that answers ARP but no ping keeps its lost lease, also while it sleeps.
+func TestProbe_FirewallAfterARecovery(t *testing.T) {
+	s := newScene(t, "firewall", []byte(strings.Replace(largePool, "1.200", "1.12", 1)))
+	s.do([]string{"restored"})
+	s.buckets([]string{"n1"})
+	s.firewalls = true
+	used := netip.MustParseAddr("10.67.1.5")
+	s.squatters[used] = "0267000000fe"
+	s.server.ProbeAhead(t.Context())
+	clear(s.squatters)
+	s.pass(2 * probeMemory)
+	s.hear(strings.Fields("DISCOVER xid=1 mac=026700000001 ip=10.67.1.5"))
+	if s.ended != outcome.Offered || netip.AddrFrom4([4]byte(s.sent[16:20])) == used {
+		t.Errorf("a stranger gets %v with the outcome %v, want an offer of another address", s.sent[16:20], s.ended)
+	}
+	if s.hear(strings.Fields("REQUEST xid=2 mac=0267000000fe ip=10.67.1.5")); s.ended != outcome.Acknowledged {
+		t.Errorf("the host boots with the outcome %v, want an ACK", s.ended)
+	}
+}
+
 // A device that must leave its address is not moved to an address that answers, with or without the key
 // probe, and whichever node's share the next address is in.
 func TestProbe_AddressThatIsHeldForAMove(t *testing.T) {

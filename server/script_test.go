@@ -110,6 +110,7 @@ type scene struct {
 
 	squatters map[netip.Addr]string // the device that answers probes for an address: hardware address in hex, or "router"
 	proxy     string                // the card that answers ARP, but no ping, for all other addresses
+	firewalls bool                  // the squatters answer ARP, but no ping
 	mute      bool                  // probing is impossible
 	answered  bool                  // one of these answered while the last message was served
 
@@ -323,6 +324,7 @@ func (s *scene) Probe(_ context.Context, targets []dhcp4.Probe) ([]ProbeAnswer, 
 		s.answered = s.answered || inUse
 		hardware, _ := hex.DecodeString(who)
 		answer := ProbeAnswer{Asked: true, InUse: inUse, Hardware: string(hardware), By: "arp"}
+		answer.Unconfirmed = inUse && s.firewalls && p.Wary
 		if !inUse && p.ARP && s.proxy != "" {
 			s.answered = true
 			answer = ProbeAnswer{Asked: true, InUse: true, Hardware: s.proxy, By: "arp", Unconfirmed: p.Wary}

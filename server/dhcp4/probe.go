@@ -15,8 +15,9 @@ import (
 // Apply chooses another, that address is offered unprobed.
 //
 // After a recovery, the nodes use ARP even where the site has not asked for it, so they can meet a router
-// with proxy ARP. An ARP answer without an answer to the ping then quarantines nothing. If one card gives
-// such answers for more than three addresses, these addresses are offered, after the silent ones.
+// with proxy ARP. If one card answers ARP but no ping for more than three addresses, its answers quarantine
+// nothing, and these addresses are offered after the silent ones. Fewer such answers are believed, because a
+// host with a firewall gives them too.
 //
 // After a restore, a node skips no probe because of its rate. If "timeout" is above 200ms, the next node may
 // assume that the probing node is down, and make a second offer.
