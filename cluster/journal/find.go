@@ -136,6 +136,9 @@ func (s *search) frame(all []match, f disk.Frame) []match {
 		}
 		return append(all, match{gap: gapOf(f)})
 	}
+	if !s.MayMatch(f.Body) {
+		return all
+	}
 	for body := f.Body; ; at.Ordinal++ {
 		raw, rest, ok := history.Next(body)
 		if !ok || s.Before.Index != 0 && !at.Before(s.Before) {

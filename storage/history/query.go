@@ -60,6 +60,19 @@ func (q *Query) Match(r *Raw) bool {
 	return q.Client != "" && q.isClient(r.client) || q.CHAddr != "" && q.isCard(r)
 }
 
+// MayMatch reports whether a body can contain an event that matches. It is several times faster than decoding
+// the events, because it only looks for the octets that every match has.
+func (q *Query) MayMatch(body []byte) bool {
+	switch {
+	case q.Gone, q.Reservations, q.Addr.Is6(): // A prefix that contains the address has other octets.
+		return true
+	case q.Addr.Is4():
+		return bytes.Contains(body, q.Addr.AsSlice())
+	}
+	return q.Client != "" && bytes.Contains(body, []byte(q.Client[1:])) ||
+		q.CHAddr != "" && bytes.Contains(body, []byte(q.CHAddr))
+}
+
 // isCard reports whether the client of an event has the requested hardware address or GUID.
 func (q *Query) isCard(r *Raw) bool {
 	return string(r.chaddr) == q.CHAddr ||
