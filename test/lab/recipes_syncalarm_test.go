@@ -50,6 +50,9 @@ func TestProvisioning_Alarm(t *testing.T) {
 	o.types("systemctl start port67-sync.timer")
 	ends()
 
+	t.Log("SYNC names another interval while the timer is active.")
+	o.types(`sed -i 's/"$/ --every 1m"/' /etc/port67/sync.env` + "\nsystemctl restart port67-sync")
+
 	t.Log("The operator gives up sync.")
 	o.types("systemctl stop port67-sync.timer port67-sync\n" + tenLater)
 	o.types(o.sees(alarms, `\((systemctl disable [^)]*)\)`))
