@@ -82,22 +82,44 @@ func (c *Config) UninheritedAt(level uint32) []Problem {
 
 // WriteForLevel10 rewrites c, so that it means at feature level 10 what it means at level 11, where possible.
 // Each level repeats the sub-options of option 17 that it inherits, and GUIDs become client identifiers.
-func (c *Config) WriteForLevel10() {
+// DHCPv6 has no such identifier, so IPv6 reservations lose their GUIDs. waiting is the number of those.
+func (c *Config) WriteForLevel10() (waiting int) {
 	c.linkValidator().eachLevel(func(_ string, s *Settings, around []*Settings) {
 		for _, outer := range slices.Backward(around) {
 			s.repeatVendorOptions6(outer)
 		}
 	})
-	for i := range c.Reservations {
-		if r := &c.Reservations[i]; !r.Address.Is6() && !r.Prefix.IsValid() {
-			r.guidsAsClientIDs()
-		}
-	}
-	for i := range c.Subnets {
-		for j := range c.Subnets[i].Reservations {
-			if s := &c.Subnets[i]; s.Prefix.Addr().Is4() {
-				s.Reservations[j].guidsAsClientIDs()
+	rewrite := func(list []Reservation, isIPv6 bool) []Reservation {
+		var kept []Reservation
+		for _, r := range list {
+			if r.HasGUID() && (isIPv6 || r.Address.Is6() || r.Prefix.IsValid()) {
+				waiting++
+				r.dropGUIDs()
 			}
+			r.guidsAsClientIDs()
+			if len(r.steps()) > 0 {
+				kept = append(kept, r)
+			}
+		}
+		return kept
+	}
+	c.Reservations = rewrite(c.Reservations, false)
+	for i := range c.Subnets {
+		s := &c.Subnets[i]
+		s.Reservations = rewrite(s.Reservations, s.Prefix.Addr().Is6())
+	}
+	return waiting
+}
+
+// dropGUIDs removes the GUIDs of r, together with their host names.
+func (r *Reservation) dropGUIDs() {
+	for i, hw := range slices.Backward(r.Hardware) {
+		if !reservation.IsGUID(hw) {
+			continue
+		}
+		r.Hardware = slices.Concat(r.Hardware[:i], r.Hardware[i+1:])
+		if names := r.Hostnames; len(names) > 0 {
+			r.Hostnames = slices.Concat(names[:i], names[i+1:])
 		}
 	}
 }

@@ -93,10 +93,15 @@ func (j *syncJob) fitLevel(inv *invocation.Invocation, c *cobra.Command) error {
 		return nil
 	}
 	st, err := inv.Status(c)
-	if err == nil && st.GetLevel() < feature.GUIDs {
-		j.made.WriteForLevel10()
+	if err != nil || st.GetLevel() >= feature.GUIDs {
+		return err
 	}
-	return err
+	if waiting := j.made.WriteForLevel10(); waiting > 0 {
+		j.report.Say(importer.Place{File: j.config}, importer.Changed,
+			fmt.Sprintf("IPv6 reservations cannot name a GUID below feature level %d, so %d of them lack their GUIDs",
+				feature.GUIDs, waiting), "finalize the upgrade")
+	}
+	return nil
 }
 
 // withRemedy adds a remedy to an error of the file system.

@@ -44,6 +44,18 @@ func (t *translator) isBorrowed(p netip.Prefix) bool {
 	return slices.Contains(t.out.Report.Borrowed, p)
 }
 
+// dropBorrowedLeaseTimes removes the old server's lease times from the borrowed subnets of c, because they
+// would also change the leases in the site's own pools.
+func (t *translator) dropBorrowedLeaseTimes(c *config.Config) {
+	for i := range c.Subnets {
+		if s := &c.Subnets[i]; t.isBorrowed(s.Prefix) {
+			s.Lease = config.LeaseTimes{}
+			s.T1, s.T2 = nil, nil
+			s.T1After, s.T2After = nil, nil
+		}
+	}
+}
+
 // withSiteOptions returns a copy of c for the checks, in which the borrowed subnets inherit no mask, router
 // or broadcast address. The site file can set these options, and is checked when it is added.
 func (t *translator) withSiteOptions(c *config.Config) *config.Config {

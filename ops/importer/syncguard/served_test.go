@@ -2,6 +2,7 @@ package syncguard
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -156,5 +157,31 @@ func TestSite_GlobalOptionsStay(t *testing.T) {
 			t.Errorf("%s: got the global options %v and %s, want all options", name, in.Config.Options,
 				in.Report.Text(importer.Omitted))
 		}
+	}
+}
+
+// A subnet that only the site has keeps the site's lease time, although dnsmasq has a host in it.
+func TestSite_LeaseTimeStays(t *testing.T) {
+	prefixes := []netip.Prefix{netip.MustParsePrefix("10.80.0.0/24"), netip.MustParsePrefix("2001:db8:80::/64")}
+	const text = "dhcp-range=10.67.1.0,10.67.1.99,255.255.0.0\n" +
+		"dhcp-host=02:67:00:00:00:01,10.80.0.5,[2001:db8:80::5]"
+	from := dnsmasq.Sources{Open: openCopy, Site: importer.Site{Subnets: prefixes}}
+	in, err := dnsmasq.Import("main", []byte(text), from, (*config.Config).Contradictions)
+	if err != nil {
+		t.Fatal(err)
+	}
+	borrowed := 0
+	for i := range in.Config.Subnets {
+		s := &in.Config.Subnets[i]
+		if !slices.Contains(prefixes, s.Prefix) {
+			continue
+		}
+		borrowed++
+		if s.Lease.Default != nil || s.Lease.Max != nil {
+			t.Errorf("%v: got the lease times %+v, want none", s.Prefix, s.Lease)
+		}
+	}
+	if borrowed != len(prefixes) {
+		t.Errorf("got %d subnets of the site, want %d", borrowed, len(prefixes))
 	}
 }
