@@ -153,10 +153,10 @@ func readConfig(file string) (source string, conf *config.Config, err error) {
 		}
 		return "", nil, errors.New(strings.Join(lines, "\n"))
 	}
-	for i := range conf.Receivers {
-		if r := &conf.Receivers[i]; r.HasHiddenPath() {
-			return "", nil, fmt.Errorf("%s: event receiver %s: %s in its url stands for a hidden path: write the "+
-				"whole URL", file, r.Name, config.HiddenPath)
+	for owner, url := range conf.SecretURLs() {
+		if config.HasHiddenPath(*url) {
+			return "", nil, fmt.Errorf("%s: %v: %s in its url stands for a hidden path: write the whole URL", file,
+				owner, config.HiddenPath)
 		}
 	}
 	return source, conf, nil

@@ -41,7 +41,7 @@
 //	former.go                       the order of classes and the defaults of lower feature levels
 //	formermax.go                    an unset lease.max at lower feature levels
 //	names.go zone.go reverse.go     DNS names of clients; zones on DNS servers; reverse names
-//	receiver.go receiverurl.go      event receivers, and the secrets in their URLs
+//	receiver.go secreturl.go        event receivers, and the secrets in URLs
 //
 // This package is pure.
 package config

@@ -122,7 +122,7 @@ var topKeys = slices.Concat(
 					"this list. See docs/operations/inventory.md."},
 			field: mappings(func(c *Config) *[]Source { return &c.Sources }),
 			parts: func(f *flattener, _ *item, c *Config) {
-				elements(f, nil, "reservation source", c.Sources, sourceKeys, func(s *Source) string { return s.Name })
+				elements(f, nil, stepSource, c.Sources, sourceKeys, func(s *Source) string { return s.Name })
 			},
 		},
 	},

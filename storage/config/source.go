@@ -90,18 +90,12 @@ func (v *validator) sources() {
 	}
 }
 
-// exposedSources warns of tables that are read without TLS, and of secrets in a URL.
+// exposedSources warns of tables that are read without TLS.
 func (v *validator) exposedSources(c *Config) {
 	for i := range c.Sources {
 		path := "reservation-sources[" + strconv.Itoa(i) + "].url"
 		if strings.HasPrefix(c.Sources[i].Origin(), "http:") {
 			v.problem(path, "without TLS, others on the network can read the token and change the table: use https://")
-		}
-		_, query, _ := strings.Cut(strings.ToLower(c.Sources[i].URL), "?")
-		has := func(word string) bool { return strings.Contains(query, word+"=") }
-		if slices.ContainsFunc([]string{"token", "key", "secret", "password"}, has) {
-			v.problem(path, "every account can read a secret in the URL: if the server accepts the header "+
-				"Authorization, run dhcpctl source key set NAME instead")
 		}
 	}
 }

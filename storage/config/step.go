@@ -25,7 +25,10 @@ const (
 	StepByClass           StepKind = "for"
 )
 
-const stepReceiver StepKind = "event receiver"
+const (
+	stepReceiver StepKind = "event receiver"
+	stepSource   StepKind = "reservation source"
+)
 
 // Describe returns the kind and the name, without the outer steps.
 func (s *Step) Describe() string { return strings.TrimPrefix(string(s.Kind)+" "+s.Name, " ") }

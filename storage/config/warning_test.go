@@ -73,13 +73,3 @@ func TestWarnings_RoutesWithoutADefault(t *testing.T) {
 		})
 	}
 }
-
-func TestWarnings_SecretInTheURLOfASource(t *testing.T) {
-	for query, want := range map[string]int{"?tag=dhcp&export=port67": 0, "?ref=main&Private_Token=x": 1} {
-		c := &Config{Sources: []Source{{Name: "a", URL: "https://example.org/key=" + query}}}
-		v := &validator{config: c}
-		if v.exposedSources(c); len(v.problems) != want {
-			t.Errorf("%s: got %v, want %d warnings", query, v.problems, want)
-		}
-	}
-}

@@ -13,8 +13,8 @@
 // would need a feature level. The price is that a change without an expected revision records an outdated old
 // value if another change overtakes it.
 //
-// A single value is cut at 1 KiB. Passwords, keys, and everything after the host in a receiver's URL are
-// hidden. So are labels and URL parameters that look like secrets.
+// A single value is cut at 1 KiB. Passwords, keys, and everything after the host in the URL of a receiver or
+// a source are hidden. So are labels that look like secrets.
 //
 // This package is a shell.
 package auditvalues

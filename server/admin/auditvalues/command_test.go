@@ -186,7 +186,7 @@ func TestConfig_Words(t *testing.T) {
 		},
 		{
 			"lease: 1h", "lease: 1h\nreservation-sources: [{name: cmdb, url: 'https://example.org/?site=a&token=7'}]",
-			"reservation source cmdb added: url https://example.org/?site=a&token=(secret)",
+			"reservation source cmdb added: url https://example.org/(secret)",
 		},
 		{fmt.Sprintf(classes, "a", "b"), fmt.Sprintf(classes, "b", "a"), "configuration: order (class) changed from a; b to b; a"},
 		{

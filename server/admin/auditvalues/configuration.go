@@ -2,11 +2,8 @@ package auditvalues
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
-	"strings"
 
-	"port67/server/admin/devicetable"
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/config"
@@ -32,7 +29,6 @@ func addConfig(d *access.Diff, old *config.Config, c *storage.SetConfig) {
 	objects := configObjects(old, c.Config)
 	byKind(objects)
 	for _, o := range objects {
-		hideParameters(&o)
 		d.Add(o)
 	}
 }
@@ -71,26 +67,4 @@ func configObjects(old, updated *config.Config) (objects []access.DiffObject) {
 		}
 	})
 	return objects
-}
-
-// parameter matches a parameter in the query of a URL. Its groups are the separator and the name.
-var parameter = regexp.MustCompile(`([?&])([^=&]+)=[^&#"']+`)
-
-// hideParameters hides the parameters of a source's URL whose names suggest a secret.
-func hideParameters(o *access.DiffObject) {
-	hide := func(text string) string {
-		return parameter.ReplaceAllStringFunc(text, func(match string) string {
-			parts := parameter.FindStringSubmatch(match)
-			if name := parts[2]; devicetable.IsSecret(name) || strings.EqualFold(name, "key") {
-				return parts[1] + name + "=" + hidden
-			}
-			return match
-		})
-	}
-	for i := range o.Fields {
-		if f := &o.Fields[i]; f.Name == "url" {
-			f.Before = hide(f.Before)
-			f.After = hide(f.After)
-		}
-	}
 }

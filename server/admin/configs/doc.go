@@ -1,10 +1,10 @@
 // Package configs implements ConfigService: revisions, differences, their effect on clients, and the
 // guard against lost updates.
 //
-// # URLs of receivers
+// # URLs of receivers and sources
 //
-// The path or the query of a receiver's URL is often a credential, and neither the format of the receiver nor
-// the name of a parameter shows whether it is. So all that follows the host is a secret. A diff never
+// The path or the query of such a URL is often a credential, and neither the format of a receiver nor the
+// name of a parameter shows whether it is. So all that follows the host is a secret. A diff never
 // contains that part, because diffs go into the audit trail, the history and the logs of jobs. The text of a
 // configuration contains it only for callers who may apply configurations. The node replaces the value in the
 // text instead of encoding the configuration again, so that comments stay. Audit records of release 1.1.0

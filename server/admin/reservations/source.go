@@ -14,6 +14,7 @@ import (
 	"port67/server/notify"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/config"
 	"port67/storage/receiver"
 )
 
@@ -41,6 +42,9 @@ func (s *Sources) ListSources(ctx context.Context, req *adminv1.ListSourcesReque
 			Name: at.Name, Url: at.URL, Paused: at.state.Paused, Authorized: at.key().Authorization != "",
 			Reservations: st.Records, Refused: st.Refused, Digest: st.Digest, Trouble: one.Trouble, Remedy: one.Remedy,
 			UpdateTime: s.Records.Wall(at.state.Updated),
+		}
+		if !api.EditsConfig(ctx) {
+			out.Url = config.HideURL(at.URL)
 		}
 		for line := range strings.FieldsFuncSeq(st.Problems, func(r rune) bool { return r == '\n' }) {
 			if remark, is := strings.CutPrefix(line, remarkMark); is {

@@ -18,7 +18,9 @@ func TestReplaceURLs(t *testing.T) {
 		`{"event-receivers":[{"name":"a","url":"https:\/\/example.org\/hush"},{"name":"b","syslog":"udp://example.org"}],` +
 			`"subnets":[{"prefix":"10.67.0.0/16"}]}`,
 	} {
-		got, ok := configfile.ReplaceURLs(text, func(name, url string) string { return config.HideURL(url) + name })
+		got, ok := configfile.ReplaceURLs(text, func(of config.URLOwner, url string) string {
+			return config.HideURL(url) + of.Name
+		})
 		c, problems := configfile.Decode("", []byte(got))
 		if !ok || c == nil || strings.Contains(got, "hush") || c.Receivers[0].URL != "https://example.org/(secret)a" {
 			t.Errorf("%q: got %q, %t, %v, want a hidden path", text, got, ok, problems)

@@ -1,0 +1,88 @@
+package configs
+
+import (
+	"context"
+	"slices"
+
+	"port67/internal/memlimit"
+	"port67/server/admin/api"
+	"port67/storage/config"
+	"port67/storage/configfile"
+)
+
+// outlineCopies is the memory for finding the URLs in a text, in multiples of its length.
+const outlineCopies = 8
+
+// TextFor returns the text of a configuration as the caller may read it (see the package comment).
+func TextFor(ctx context.Context, text string) (string, error) {
+	if api.EditsConfig(ctx) || !configfile.MayHaveURLs(text) {
+		return text, nil
+	}
+	if err := memlimit.Reserve(ctx, "the text", int64(len(text))*outlineCopies); err != nil {
+		return "", err
+	}
+	hidden, ok := configfile.ReplaceURLs(text, func(_ config.URLOwner, url string) string {
+		return config.HideURL(url)
+	})
+	if !ok {
+		return "", api.ErrDenied("the URLs of the receivers and sources in this text cannot be hidden, so only " +
+			"editors and administrators may read it")
+	}
+	return hidden, nil
+}
+
+// DraftFor is TextFor for an edit of the current text. The result begins with the heading of the current
+// revision, because ApplyConfig would otherwise take it for the caller's file, and keep the lifted block.
+func DraftFor(ctx context.Context, now *State, text string) (string, error) {
+	text, err := TextFor(ctx, text)
+	return configfile.Heading(now.Revision) + text, err
+}
+
+// withStoredPaths returns next with the stored URL for each receiver and source whose path is hidden. It
+// refuses a hidden path unless a stored element of the same list has the same name and the same host.
+func withStoredPaths(now *State, next Next) (Next, error) {
+	c := *next.Config
+	c.Receivers = slices.Clone(c.Receivers)
+	c.Sources = slices.Clone(c.Sources)
+	stored := map[config.URLOwner]string{}
+	for owner, url := range c.SecretURLs() {
+		if !config.HasHiddenPath(*url) {
+			continue
+		}
+		whole := now.urlOf(owner)
+		if *url != config.HideURL(whole) && *url != whole {
+			return next, api.ErrField("source", "%v: %s in its url stands for a hidden path, but the cluster has "+
+				"no URL with this name and host: write the whole URL", owner, config.HiddenPath)
+		}
+		*url = whole
+		stored[owner] = whole
+	}
+	if len(stored) == 0 {
+		return next, nil
+	}
+	replaced := 0
+	source, _ := configfile.ReplaceURLs(next.Source, func(owner config.URLOwner, url string) string {
+		if stored[owner] == "" {
+			return url
+		}
+		replaced++
+		return stored[owner]
+	})
+	if source == "" || replaced != len(stored) {
+		return next, api.ErrField("source", "the stored URLs of receivers and sources cannot be put into this "+
+			"text: write the whole URLs")
+	}
+	next.Config = &c
+	next.Source = source
+	return next, nil
+}
+
+// urlOf returns the stored URL of a receiver or a source, or "".
+func (p *State) urlOf(wanted config.URLOwner) string {
+	for owner, url := range p.Config.SecretURLs() {
+		if owner == wanted {
+			return *url
+		}
+	}
+	return ""
+}
