@@ -350,7 +350,8 @@ func reservationUpdate(inv *invocation.Invocation) *cobra.Command {
 		Use:   "update KEY",
 		Short: "Change a reservation",
 		Long: `Change a reservation. Only the fields for which you give a flag are changed. An empty
-value clears a field. --label replaces all labels, and --option all options.
+value clears a field. --label replaces all labels, and --option all options. The command
+asks for confirmation if that removes a label or an option.
 
 ` + familiesHelp + "\n\n" + keyHelp,
 		Example: "  dhcpctl reservation update 10.67.0.100 --hardware 02:67:00:00:00:02 --old-device-gone",
@@ -401,6 +402,9 @@ value clears a field. --label replaces all labels, and --option all options.
 func updateReservation(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags, old oldDevice,
 	req *adminv1.UpdateReservationRequest,
 ) error {
+	if err := confirmLosses(inv, c, req); err != nil {
+		return err
+	}
 	resp, err := stated(inv, c, old, func(dry bool) (*adminv1.UpdateReservationResponse, error) {
 		req.ValidateOnly = dry
 		if dry == inv.DryRun { // A refusal may have to write a new revision, which a dry run cannot.

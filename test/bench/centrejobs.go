@@ -342,7 +342,7 @@ func mergeKeys() string {
 func (c *centre) fetchWithLabel(ctx context.Context, value string) (int, error) {
 	m := installer(faultyInstaller)
 	label := fmt.Sprintf(`"site=[%d, %s]"`, c.turn, value)
-	if _, err := c.ctl(ctx, "reservation", "update", m.address, "--label", label); err != nil {
+	if _, err := c.ctl(ctx, "reservation", "update", m.address, "--label", label, "--yes"); err != nil {
 		return 0, err
 	}
 	status, _, err := c.fetch(ctx, m, "vendor-data")

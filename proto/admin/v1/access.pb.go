@@ -1407,7 +1407,7 @@ func (x *ListAccountsResponse) GetNextPageToken() string {
 type CreateAccountRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Account *Account               `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// password may be empty. In that case the account can be used only with tokens and certificates.
+	// password may be left out. In that case the account can be used only with tokens and certificates.
 	Password      string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1732,7 +1732,7 @@ func (x *DeleteAccountResponse) GetTokens() uint32 {
 
 type SetPasswordRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// name may be empty for the caller's own account.
+	// name may be left out for the caller's own account.
 	Name     string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Password string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
 	// current_password is required, except for administrators whose account is not restricted to subnets.

@@ -1133,7 +1133,9 @@ type UpdateReservationResponse struct {
 	// freed is set if the request has old_device_gone.
 	Freed *FreedAddresses `protobuf:"bytes,200,opt,name=freed,proto3" json:"freed,omitempty"`
 	// other_family is the reservation in the other IP version, if both_families has applied to one.
-	OtherFamily   *Reservation `protobuf:"bytes,201,opt,name=other_family,json=otherFamily,proto3" json:"other_family,omitempty"`
+	OtherFamily *Reservation `protobuf:"bytes,201,opt,name=other_family,json=otherFamily,proto3" json:"other_family,omitempty"`
+	// previous is the reservation before the update. It is set only with validate_only.
+	Previous      *Reservation `protobuf:"bytes,202,opt,name=previous,proto3" json:"previous,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1199,6 +1201,13 @@ func (x *UpdateReservationResponse) GetFreed() *FreedAddresses {
 func (x *UpdateReservationResponse) GetOtherFamily() *Reservation {
 	if x != nil {
 		return x.OtherFamily
+	}
+	return nil
+}
+
+func (x *UpdateReservationResponse) GetPrevious() *Reservation {
+	if x != nil {
+		return x.Previous
 	}
 	return nil
 }
@@ -2312,13 +2321,14 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x0fold_device_gone\x18\xc8\x01 \x01(\bR\roldDeviceGone\x12$\n" +
 	"\rwithout_nodes\x18\xc9\x01 \x03(\tR\fwithoutNodes\x12$\n" +
 	"\rboth_families\x18\xca\x01 \x01(\bR\fbothFamiliesB\x14\n" +
-	"\x12_expected_revision\"\x8d\x02\n" +
+	"\x12_expected_revision\"\xc8\x02\n" +
 	"\x19UpdateReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
 	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x126\n" +
 	"\x05freed\x18\xc8\x01 \x01(\v2\x1f.port67.admin.v1.FreedAddressesR\x05freed\x12@\n" +
-	"\fother_family\x18\xc9\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\votherFamily\"~\n" +
+	"\fother_family\x18\xc9\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\votherFamily\x129\n" +
+	"\bprevious\x18\xca\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\bprevious\"~\n" +
 	"\x19ChangeReservationsRequest\x12<\n" +
 	"\achanges\x18\x01 \x03(\v2\".port67.admin.v1.ReservationChangeR\achanges\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"\xac\x01\n" +
@@ -2481,36 +2491,37 @@ var file_admin_v1_reservation_proto_depIdxs = []int32{
 	2,  // 16: port67.admin.v1.UpdateReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
 	4,  // 17: port67.admin.v1.UpdateReservationResponse.freed:type_name -> port67.admin.v1.FreedAddresses
 	2,  // 18: port67.admin.v1.UpdateReservationResponse.other_family:type_name -> port67.admin.v1.Reservation
-	12, // 19: port67.admin.v1.ChangeReservationsRequest.changes:type_name -> port67.admin.v1.ReservationChange
-	2,  // 20: port67.admin.v1.ReservationChange.reservation:type_name -> port67.admin.v1.Reservation
-	2,  // 21: port67.admin.v1.ChangeReservationsResponse.reservations:type_name -> port67.admin.v1.Reservation
-	14, // 22: port67.admin.v1.ChangeReservationsResponse.problems:type_name -> port67.admin.v1.ReservationProblem
-	17, // 23: port67.admin.v1.ImportReservationsResponse.columns:type_name -> port67.admin.v1.ImportedColumn
-	18, // 24: port67.admin.v1.ImportReservationsResponse.rows:type_name -> port67.admin.v1.ImportedRow
-	4,  // 25: port67.admin.v1.ImportReservationsResponse.freed:type_name -> port67.admin.v1.FreedAddresses
-	3,  // 26: port67.admin.v1.ImportReservationsResponse.blocked:type_name -> port67.admin.v1.BlockedAddress
-	1,  // 27: port67.admin.v1.ImportedRow.result:type_name -> port67.admin.v1.ImportedRowResult
-	2,  // 28: port67.admin.v1.ImportedRow.reservation:type_name -> port67.admin.v1.Reservation
-	19, // 29: port67.admin.v1.ImportedRow.changes:type_name -> port67.admin.v1.FieldChange
-	20, // 30: port67.admin.v1.ImportedRow.problems:type_name -> port67.admin.v1.ColumnProblem
-	2,  // 31: port67.admin.v1.DeleteReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
-	5,  // 32: port67.admin.v1.ReservationService.ListReservations:input_type -> port67.admin.v1.ListReservationsRequest
-	7,  // 33: port67.admin.v1.ReservationService.CreateReservation:input_type -> port67.admin.v1.CreateReservationRequest
-	9,  // 34: port67.admin.v1.ReservationService.UpdateReservation:input_type -> port67.admin.v1.UpdateReservationRequest
-	21, // 35: port67.admin.v1.ReservationService.DeleteReservation:input_type -> port67.admin.v1.DeleteReservationRequest
-	11, // 36: port67.admin.v1.ReservationService.ChangeReservations:input_type -> port67.admin.v1.ChangeReservationsRequest
-	15, // 37: port67.admin.v1.ReservationService.ImportReservations:input_type -> port67.admin.v1.ImportReservationsRequest
-	6,  // 38: port67.admin.v1.ReservationService.ListReservations:output_type -> port67.admin.v1.ListReservationsResponse
-	8,  // 39: port67.admin.v1.ReservationService.CreateReservation:output_type -> port67.admin.v1.CreateReservationResponse
-	10, // 40: port67.admin.v1.ReservationService.UpdateReservation:output_type -> port67.admin.v1.UpdateReservationResponse
-	22, // 41: port67.admin.v1.ReservationService.DeleteReservation:output_type -> port67.admin.v1.DeleteReservationResponse
-	13, // 42: port67.admin.v1.ReservationService.ChangeReservations:output_type -> port67.admin.v1.ChangeReservationsResponse
-	16, // 43: port67.admin.v1.ReservationService.ImportReservations:output_type -> port67.admin.v1.ImportReservationsResponse
-	38, // [38:44] is the sub-list for method output_type
-	32, // [32:38] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	2,  // 19: port67.admin.v1.UpdateReservationResponse.previous:type_name -> port67.admin.v1.Reservation
+	12, // 20: port67.admin.v1.ChangeReservationsRequest.changes:type_name -> port67.admin.v1.ReservationChange
+	2,  // 21: port67.admin.v1.ReservationChange.reservation:type_name -> port67.admin.v1.Reservation
+	2,  // 22: port67.admin.v1.ChangeReservationsResponse.reservations:type_name -> port67.admin.v1.Reservation
+	14, // 23: port67.admin.v1.ChangeReservationsResponse.problems:type_name -> port67.admin.v1.ReservationProblem
+	17, // 24: port67.admin.v1.ImportReservationsResponse.columns:type_name -> port67.admin.v1.ImportedColumn
+	18, // 25: port67.admin.v1.ImportReservationsResponse.rows:type_name -> port67.admin.v1.ImportedRow
+	4,  // 26: port67.admin.v1.ImportReservationsResponse.freed:type_name -> port67.admin.v1.FreedAddresses
+	3,  // 27: port67.admin.v1.ImportReservationsResponse.blocked:type_name -> port67.admin.v1.BlockedAddress
+	1,  // 28: port67.admin.v1.ImportedRow.result:type_name -> port67.admin.v1.ImportedRowResult
+	2,  // 29: port67.admin.v1.ImportedRow.reservation:type_name -> port67.admin.v1.Reservation
+	19, // 30: port67.admin.v1.ImportedRow.changes:type_name -> port67.admin.v1.FieldChange
+	20, // 31: port67.admin.v1.ImportedRow.problems:type_name -> port67.admin.v1.ColumnProblem
+	2,  // 32: port67.admin.v1.DeleteReservationResponse.reservation:type_name -> port67.admin.v1.Reservation
+	5,  // 33: port67.admin.v1.ReservationService.ListReservations:input_type -> port67.admin.v1.ListReservationsRequest
+	7,  // 34: port67.admin.v1.ReservationService.CreateReservation:input_type -> port67.admin.v1.CreateReservationRequest
+	9,  // 35: port67.admin.v1.ReservationService.UpdateReservation:input_type -> port67.admin.v1.UpdateReservationRequest
+	21, // 36: port67.admin.v1.ReservationService.DeleteReservation:input_type -> port67.admin.v1.DeleteReservationRequest
+	11, // 37: port67.admin.v1.ReservationService.ChangeReservations:input_type -> port67.admin.v1.ChangeReservationsRequest
+	15, // 38: port67.admin.v1.ReservationService.ImportReservations:input_type -> port67.admin.v1.ImportReservationsRequest
+	6,  // 39: port67.admin.v1.ReservationService.ListReservations:output_type -> port67.admin.v1.ListReservationsResponse
+	8,  // 40: port67.admin.v1.ReservationService.CreateReservation:output_type -> port67.admin.v1.CreateReservationResponse
+	10, // 41: port67.admin.v1.ReservationService.UpdateReservation:output_type -> port67.admin.v1.UpdateReservationResponse
+	22, // 42: port67.admin.v1.ReservationService.DeleteReservation:output_type -> port67.admin.v1.DeleteReservationResponse
+	13, // 43: port67.admin.v1.ReservationService.ChangeReservations:output_type -> port67.admin.v1.ChangeReservationsResponse
+	16, // 44: port67.admin.v1.ReservationService.ImportReservations:output_type -> port67.admin.v1.ImportReservationsResponse
+	39, // [39:45] is the sub-list for method output_type
+	33, // [33:39] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_reservation_proto_init() }

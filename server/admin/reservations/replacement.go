@@ -101,6 +101,9 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 	if err != nil {
 		return nil, err
 	}
+	if req.GetValidateOnly() {
+		resp.Previous, _, _ = s.lookUp(ctx, req.GetKey(), req.GetSubnet()) // The update has found it.
+	}
 	resp.Freed, err = st.carryOut(ctx)
 	if err != nil {
 		return nil, err
