@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bufio"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -45,7 +46,7 @@ type Stamp struct {
 	Reckoned bool // the wall time was estimated later
 }
 
-// Frame is a decoded frame. Body refers to the memory of the segment that it was read from.
+// Frame is a decoded frame. Body is valid only until the next frame is read.
 type Frame struct {
 	Stamp
 	Body []byte
@@ -165,20 +166,44 @@ func (s *Segment) end() (end int64, last Stamp, err error) {
 // Frames calls yield for every frame of the segment, oldest first, until yield returns false. The error wraps
 // ErrDamaged if the rest of the segment cannot be read, and fs.ErrNotExist if the segment has been deleted.
 func (s *Segment) Frames(yield func(Frame) bool) error {
-	b, err := os.ReadFile(s.path)
+	file, err := os.Open(s.path)
 	if err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
-	b = b[:min(int64(len(b)), s.size)]
-	for len(b) > 0 {
-		f, kind, size, ok := nextFrame(b)
+	defer file.Close()
+	frames := bufio.NewScanner(io.LimitReader(file, s.size))
+	frames.Buffer(make([]byte, scanLen), frameHead+frameBodyMax)
+	frames.Split(splitFrame)
+	for left := s.size; frames.Scan(); left -= int64(len(frames.Bytes())) {
+		f, kind, _, ok := nextFrame(frames.Bytes())
 		if !ok {
-			return fmt.Errorf("journal: %s: %w: %d bytes before its end", s.path, ErrDamaged, len(b))
+			return fmt.Errorf("journal: %s: %w: %d bytes before its end", s.path, ErrDamaged, left)
 		}
 		if kind != frameMark && !yield(f) {
 			return nil
 		}
-		b = b[size:]
+	}
+	if err := frames.Err(); err != nil {
+		return fmt.Errorf("journal: %w", err)
 	}
 	return nil
+}
+
+// scanLen is the first size of the buffer of Frames. Reading whole segments would make each search produce as
+// much garbage as the journal is long.
+const scanLen = 128 << 10
+
+// splitFrame is a bufio.SplitFunc for frames. It leaves all checks to nextFrame.
+func splitFrame(b []byte, atEOF bool) (advance int, frame []byte, err error) {
+	size := frameHead
+	if len(b) >= frameHead {
+		size = 8 + int(min(binary.BigEndian.Uint32(b), frameFixed+frameBodyMax))
+	}
+	switch {
+	case len(b) >= size:
+		return size, b[:size], nil
+	case atEOF && len(b) > 0:
+		return len(b), b, nil
+	}
+	return 0, nil, nil
 }
