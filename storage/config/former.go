@@ -89,14 +89,14 @@ func (c *Config) WriteForLevel10() (waiting int) {
 			s.repeatVendorOptions6(outer)
 		}
 	})
-	rewrite := func(list []Reservation, isIPv6 bool) []Reservation {
+	rewrite := func(list []Reservation, inIPv6 bool) []Reservation {
 		var kept []Reservation
 		for _, r := range list {
-			if r.HasGUID() && (isIPv6 || r.Address.Is6() || r.Prefix.IsValid()) {
+			isIPv4 := !inIPv6 && !r.Address.Is6() && !r.Prefix.IsValid()
+			if r.HasGUID() && !isIPv4 {
 				waiting++
-				r.dropGUIDs()
 			}
-			r.guidsAsClientIDs()
+			r.removeGUIDs(isIPv4)
 			if len(r.steps()) > 0 {
 				kept = append(kept, r)
 			}
@@ -109,19 +109,6 @@ func (c *Config) WriteForLevel10() (waiting int) {
 		s.Reservations = rewrite(s.Reservations, s.Prefix.Addr().Is6())
 	}
 	return waiting
-}
-
-// dropGUIDs removes the GUIDs of r, together with their host names.
-func (r *Reservation) dropGUIDs() {
-	for i, hw := range slices.Backward(r.Hardware) {
-		if !reservation.IsGUID(hw) {
-			continue
-		}
-		r.Hardware = slices.Concat(r.Hardware[:i], r.Hardware[i+1:])
-		if names := r.Hostnames; len(names) > 0 {
-			r.Hostnames = slices.Concat(names[:i], names[i+1:])
-		}
-	}
 }
 
 // repeatVendorOptions6 adds to each enterprise in option 17 of s the sub-options that only outer has.
@@ -137,14 +124,15 @@ func (s *Settings) repeatVendorOptions6(outer *Settings) {
 	s.Options6[i].Data = option6.JoinEnterprises(lost, own)
 }
 
-// guidsAsClientIDs replaces the GUIDs of r with the client identifiers that mean the same.
-func (r *Reservation) guidsAsClientIDs() {
+// removeGUIDs removes the GUIDs of r. With addsIDs, it adds the client identifiers that mean the same.
+func (r *Reservation) removeGUIDs(addsIDs bool) {
 	for i, hw := range slices.Backward(r.Hardware) {
 		if !reservation.IsGUID(hw) {
 			continue
 		}
 		id := lease.GUIDKey(string(hw)).Identifier()
-		isNew := !slices.ContainsFunc(r.ClientID, func(other []byte) bool { return bytes.Equal(other, id) })
+		isListed := slices.ContainsFunc(r.ClientID, func(other []byte) bool { return bytes.Equal(other, id) })
+		isNew := addsIDs && !isListed
 		r.Hardware = slices.Concat(r.Hardware[:i], r.Hardware[i+1:])
 		if isNew {
 			r.ClientID = append(slices.Clip(r.ClientID), id)

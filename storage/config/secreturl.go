@@ -6,8 +6,7 @@ import (
 )
 
 // HiddenPath stands for the path and the query in the URL of a receiver or a source, which are often its
-// only credential.
-// hiddenNewPath stands for a path that replaces another.
+// only credential. hiddenNewPath stands for a path that replaces another.
 const (
 	HiddenPath    = "(secret)"
 	hiddenNewPath = "(new secret)"
