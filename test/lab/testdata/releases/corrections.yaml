@@ -14,7 +14,7 @@
   questions: ['dhcpctl lease quarantine 10.67.1.50 -o json', 'POST /v1/leases/10.67.1.51:quarantine {}']
   right: {/out/lease/client: '""'}
 - why: *noClient
-  questions: [GET /v1/leases]
+  questions: ['GET /v1/leases?page_size=200']
   right: {/out/leases/9/client: '""'}
 - why: *noClient
   questions: ['GET /v1/leases?page_size=100']
