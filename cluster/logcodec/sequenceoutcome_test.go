@@ -88,11 +88,21 @@ func (o outcome) add(name string, v reflect.Value) {
 	switch value := v.Interface().(type) {
 	case lease.Instant:
 		o[name] = instantText(value)
-	case netip.Addr, lease.Key, lease.Status, storage.Refusal:
+	case lease.Key:
+		o[name] = keyText(value)
+	case netip.Addr, lease.Status, storage.Refusal:
 		o[name] = fmt.Sprint(value)
 	default:
 		o.addByKind(name, v)
 	}
+}
+
+// keyText returns the octets of a key even if it identifies no client.
+func keyText(k lease.Key) string {
+	if k.IsClient() {
+		return k.String()
+	}
+	return fmt.Sprintf("id:%x", k.Identifier())
 }
 
 // savedName returns the name of a field in steps and results. These files never change, so a field keeps the
