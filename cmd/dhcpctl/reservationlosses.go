@@ -15,13 +15,12 @@ import (
 )
 
 // confirmLosses asks for confirmation if --label or --option would remove labels or options that the command
-// does not name. No rollback restores them in a reservation outside the configuration file.
+// does not name. No rollback restores them in a reservation outside the configuration file. A dry run only
+// warns.
 func confirmLosses(inv *invocation.Invocation, c *cobra.Command, req *adminv1.UpdateReservationRequest,
 ) error {
-	given := req.GetReservation()
-	setsLabels := len(given.GetLabels()) > 0
-	setsOptions := len(optionsOf(given)) > 0
-	if inv.Yes || inv.DryRun || !setsLabels && !setsOptions {
+	replaces := c.Flags().Changed("label") || c.Flags().Changed("option")
+	if !replaces || inv.Yes && !inv.DryRun {
 		return nil
 	}
 	trial := proto.CloneOf(req)
@@ -30,25 +29,30 @@ func confirmLosses(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Up
 	if err != nil {
 		return err
 	}
-	before := resp.GetPrevious()
-	after := resp.GetReservation()
-	var lost []string
+	lost := lossesOf(resp.GetPrevious(), resp.GetReservation(), req.GetUpdateMask().GetPaths())
+	if len(lost) == 0 {
+		return nil
+	}
+	if inv.DryRun {
+		warn(inv, []string{"this update removes " + humanize.List(lost, "and")})
+	}
+	return inv.Confirm(c, "--label replaces all labels, and --option all options. Remove %s?",
+		humanize.List(lost, "and"))
+}
+
+// lossesOf names the labels and options that only before has, except the labels that paths names.
+func lossesOf(before, after *adminv1.Reservation, paths []string) (lost []string) {
 	for _, key := range slices.Sorted(maps.Keys(before.GetLabels())) {
-		_, stays := after.GetLabels()[key]
-		if setsLabels && !stays && !slices.Contains(req.GetUpdateMask().GetPaths(), "labels."+key) {
+		if _, stays := after.GetLabels()[key]; !stays && !slices.Contains(paths, "labels."+key) {
 			lost = append(lost, "the label "+key)
 		}
 	}
 	for _, name := range optionsOf(before) {
-		if setsOptions && !slices.Contains(optionsOf(after), name) {
+		if !slices.Contains(optionsOf(after), name) {
 			lost = append(lost, "the option "+name)
 		}
 	}
-	if len(lost) == 0 {
-		return nil
-	}
-	return inv.Confirm(c, "--label replaces all labels, and --option all options. Remove %s?",
-		humanize.List(lost, "and"))
+	return lost
 }
 
 // optionsOf returns the names of the options of r, or the codes of those without a name.
