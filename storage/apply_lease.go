@@ -97,7 +97,7 @@ func (c *linkClient) hold(e entitlement, a netip.Addr, from *Client) lease.Lease
 		l = lease.Lease{
 			Addr: a, Bits: e.bits, Client: from.Key, Status: lease.Offered, Booked: l.Booked, Reusable: l.Reusable,
 			Terms: l.Terms, FirmUntil: l.FirmUntil, Withheld: until, Start: s.clock, Last: s.clock,
-			HType: from.HType, CHAddr: from.CHAddr, Hostname: from.Hostname, RelayInfo: from.RelayInfo,
+			HType: from.HType, CHAddr: from.CHAddr, Hostname: from.Hostname, RelayInfo: c.relayInfo,
 			Class: c.reservedClass(),
 		}
 	}

@@ -77,3 +77,16 @@ func TestBind_V4_158_TheFormerAddressGoesToAnotherCard(t *testing.T) {
 		t.Errorf("its successor got %v, want %v, because the NAK may be lost", got, InUse)
 	}
 }
+
+// A renewal bypasses the relay agent, so only the old lease shows the port.
+func TestBind_V4_158_TheHeldAddressIsAtThePortOfItsReservation(t *testing.T) {
+	const former, reserved = "10.67.0.50", "10.67.0.51"
+	w := newWorld(t, office(reserve(config.Reservation{CircuitID: texts("east"), Address: addr(former)})))
+	w.must(onPort(selecting(1, former), "east", "sw"))
+	then(reserve(config.Reservation{CircuitID: texts("east"), Address: addr(reserved)}))(w)
+	w.want(Moved, bindIn(Renewing, 1, former))
+	held := w.lease(reserved)
+	if _, forHolder := w.s.reservedFor(&held); !forHolder {
+		t.Errorf("got the hold %+v, want one that matches the reservation", held)
+	}
+}
