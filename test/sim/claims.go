@@ -298,6 +298,8 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	case !ok:
 		j.broken("P2: %s tells d%d that it has %v, of which nothing is committed", n.id, d.id, a)
 		return
+	case !d.has(&l) && d.declinedIn == m.TransactionID && d.declined == a:
+		return // The device has declined another node's ACK, and the address has returned to its former holder.
 	case (!d.has(&l) || l.CHAddr != d.shown()) && !j.joined(a, d.shown(), l.CHAddr):
 		j.broken("P2: %s tells d%d that it has %v, which is committed to %v", n.id, d.id, a, l.Client)
 		return

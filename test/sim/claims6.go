@@ -305,6 +305,10 @@ func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *clients.IA) {
 		return
 	}
 	k, v := (&ia{m: m, iaid: t.ID, router: t.Router}).key(), storage.ViewOf(j.truth)
+	// A node that has missed a change repeats a lease under the configuration that it knows.
+	if known := storage.ViewOf(n.state); terms(known.Revision(), known) < terms(v.Revision(), v) {
+		return
+	}
 	got := binding6{r.TransactionID, t.Granted()[0], j.under[t.Granted()[0].Addr()]}
 	before, again := j.once6[k]
 	first, _ := v.Lease(before.unit.Addr())

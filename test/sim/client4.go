@@ -109,6 +109,9 @@ type device struct {
 	t1, t2 time.Duration
 	until  time.Duration
 	timers clients.Timers // of its last ACK
+	// declined is the address that it has declined last, and declinedIn the exchange in which it got the address.
+	declined   netip.Addr
+	declinedIn dhcpv4.TransactionID
 	// offered is the time when it accepted the OFFER that its REQUEST answers, or 0 if it invented the offer.
 	offered time.Duration
 	terms   uint64 // the oldest configuration under which it got an offer in this exchange
@@ -471,6 +474,8 @@ func (d *device) decline() {
 	m.UpdateOption(dhcpv4.OptRequestedIPAddress(d.addr.AsSlice()))
 	m.UpdateOption(dhcpv4.OptServerIdentifier(d.server.AsSlice()))
 	d.emit(m, false)
+	d.declined = d.addr
+	d.declinedIn = d.xid
 	if !d.liar {
 		d.c.uses.gaveUp(d)
 	}
