@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -83,20 +84,29 @@ func checkDeclaration(inv *invocation.Invocation, c *cobra.Command, o oldDevice,
 	return inv.Confirm(c, "%s", strings.Join(questions, "\n"))
 }
 
-// stated makes a change after checkDeclaration.
+// stated makes a change after checkDeclaration and the other checks. They all share one dry run.
 func stated[R interface {
 	GetFreed() *adminv1.FreedAddresses
 }](inv *invocation.Invocation, c *cobra.Command, o oldDevice,
-	change func(dry bool) (R, error),
+	change func(dry bool) (R, error), checks ...func(dryRun func() (R, error)) error,
 ) (none R, err error) {
+	dryRun := sync.OnceValues(func() (R, error) { return change(true) })
+	for _, check := range checks {
+		if err := check(dryRun); err != nil {
+			return none, err
+		}
+	}
 	err = checkDeclaration(inv, c, o, func() (*adminv1.FreedAddresses, error) {
-		resp, err := change(true)
+		resp, err := dryRun()
 		return resp.GetFreed(), err
 	})
 	if err != nil {
 		return none, err
 	}
-	return change(inv.DryRun)
+	if inv.DryRun {
+		return dryRun()
+	}
+	return change(false)
 }
 
 // updateMatching sends an update. A key that matches a reservation in each IP version is refused as

@@ -402,15 +402,15 @@ asks for confirmation if that removes a label or an option.
 func updateReservation(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags, old oldDevice,
 	req *adminv1.UpdateReservationRequest,
 ) error {
-	if err := confirmLosses(inv, c, req); err != nil {
-		return err
-	}
-	resp, err := stated(inv, c, old, func(dry bool) (*adminv1.UpdateReservationResponse, error) {
+	update := func(dry bool) (*adminv1.UpdateReservationResponse, error) {
 		req.ValidateOnly = dry
 		if dry == inv.DryRun { // A refusal may have to write a new revision, which a dry run cannot.
 			req.ExpectedRevision = e.Expected(c)
 		}
 		return updateMatching(inv, c, req)
+	}
+	resp, err := stated(inv, c, old, update, func(dryRun func() (*adminv1.UpdateReservationResponse, error)) error {
+		return confirmLosses(inv, c, req, dryRun)
 	})
 	if err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"port67/cmd/dhcpctl/invocation"
 	"port67/internal/humanize"
@@ -18,14 +17,13 @@ import (
 // does not name. No rollback restores them in a reservation outside the configuration file. A dry run only
 // warns.
 func confirmLosses(inv *invocation.Invocation, c *cobra.Command, req *adminv1.UpdateReservationRequest,
+	dryRun func() (*adminv1.UpdateReservationResponse, error),
 ) error {
 	replaces := c.Flags().Changed("label") || c.Flags().Changed("option")
 	if !replaces || inv.Yes && !inv.DryRun {
 		return nil
 	}
-	trial := proto.CloneOf(req)
-	trial.ValidateOnly = true
-	resp, err := updateMatching(inv, c, trial)
+	resp, err := dryRun()
 	if err != nil {
 		return err
 	}
