@@ -330,7 +330,8 @@ func TestQuarantineLease_NoClient(t *testing.T) {
 	if err != nil || len(past.GetEvents()) != 1 || past.GetEvents()[0].GetClient() != "" {
 		t.Errorf("got %v and the error %v, want one event without a client", past, err)
 	}
-	if found, err := client.ListLeases(ctx, &adminv1.ListLeasesRequest{Search: "id:00"}); len(found.GetLeases()) > 0 {
+	found, err := client.ListLeases(ctx, &adminv1.ListLeasesRequest{Search: "id:00"})
+	if err != nil || len(found.GetLeases()) > 0 {
 		t.Errorf("got %v and the error %v, want no lease with a client identifier", found, err)
 	}
 	for address, want := range map[string]codes.Code{"10.67.1.50": codes.OK, "10.67.1.5": codes.FailedPrecondition} {
