@@ -72,11 +72,19 @@ func (s *State) runningCard(l *lease.Lease, c *Decline) (lease.Machine, bool) {
 		return lease.Machine{}, false
 	}
 	for m := range l.Earlier.With(l.Machine()).All() {
-		if pinned.CardsDiffer(m.CHAddr, c.CHAddr) {
+		if pinned.CardsDiffer(m.CHAddr, c.CHAddr) && !s.reservationExcludes(l, m) {
 			return m, true
 		}
 	}
 	return lease.Machine{}, false
+}
+
+// reservationExcludes reports whether the address of l is reserved for its holder, and not for m (P5).
+func (s *State) reservationExcludes(l *lease.Lease, m lease.Machine) bool {
+	yielded := *l
+	yielded.Client = m.Client
+	yielded.CHAddr = m.CHAddr
+	return s.isReservedForOther(&yielded) && !s.isReservedForOther(l)
 }
 
 // yield leaves l to the machine running, because the card that sent c has declined the address. The address

@@ -111,6 +111,25 @@ func TestDecline_OtherwiseQuarantines(t *testing.T) {
 	}
 }
 
+// A clone had the address before it was reserved for the original, which then finds the address in use.
+func TestDecline_P5_AReservedAddressDoesNotReturnToAClone(t *testing.T) {
+	const reserved = "10.67.0.10"
+	a := addr(reserved)
+	original, clone := clonedCard(1), clonedCard(2)
+	w := newWorld(t, office())
+	w.must(Bind{Client: clone, Link: link, Addr: a, Mode: Selecting})
+	then(reserve(config.Reservation{Hardware: [][]byte{[]byte(original.CHAddr)}, Address: a}))(w)
+	w.must(Bind{Client: original, Link: link, Addr: a, Mode: Selecting})
+	w.must(declineOf(original, a))
+	if l := w.lease(reserved); l.CHAddr != original.CHAddr || l.Status != lease.Declined {
+		t.Errorf("got the status %v and the card %x, want a quarantine for the original", l.Status, l.CHAddr)
+	}
+	w.after(doubtFor, Bind{Client: original, Link: link, Addr: a, Mode: Selecting})
+	if l := w.lease(reserved); l.Status != lease.Bound {
+		t.Errorf("got the status %v after the quarantine, want bound", l.Status)
+	}
+}
+
 // The cards of one identifier get at most clonesMax addresses. No address is offered that would be refused.
 func TestClones_Limit(t *testing.T) {
 	w := newWorld(t, &config.Config{Subnets: []config.Subnet{{
