@@ -54,7 +54,12 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	if in.TooLarge != nil {
 		return nil, in.TooLarge
 	}
-	t.sendNames6(in.Config)
+	if t.serves6() {
+		t.sendNames6(in.Config)
+	} else { // The habits of dnsmasq must not change the site's own DHCPv6.
+		in.Config.Lease.Preferred = nil
+		in.Config.Preference = nil
+	}
 	in.Report = t.Join(&in.Report, "dnsmasq", t.files())
 	importer.AddImplicitDefaults(importer.Dnsmasq, name, in.Config, &in.Report)
 	t.reportNames(&in.Report)

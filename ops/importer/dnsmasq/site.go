@@ -38,6 +38,11 @@ func (t *translator) borrowSubnets() {
 	}
 }
 
+// serves6 reports whether dnsmasq has an IPv6 subnet that is not borrowed from the site.
+func (t *translator) serves6() bool {
+	return slices.ContainsFunc(t.subnets6, func(s *subnet) bool { return !slices.Contains(t.Borrowed, s.prefix) })
+}
+
 // listHosts adds the hosts to the report, except those whose wildcards match many clients.
 func (t *translator) listHosts() {
 	hasGap := make(map[importer.Place]bool) // A template leaves the field of an unknown card empty.

@@ -240,7 +240,7 @@ func (t *translator) end(checks []Check) *Imported {
 		return t.out
 	}
 	t.out.Config.PinFormerDefaults() // No other server adds a default route to classless routes.
-	t.dropBorrowedLeaseTimes(t.out.Config)
+	t.dropBorrowedSettings(t.out.Config)
 	t.reportMembers()
 	if t.six != nil {
 		t.six.reportMembers()

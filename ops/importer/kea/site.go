@@ -44,14 +44,15 @@ func (t *translator) isBorrowed(p netip.Prefix) bool {
 	return slices.Contains(t.out.Report.Borrowed, p)
 }
 
-// dropBorrowedLeaseTimes removes the old server's lease times from the borrowed subnets of c, because they
-// would also change the leases in the site's own pools.
-func (t *translator) dropBorrowedLeaseTimes(c *config.Config) {
+// dropBorrowedSettings removes the old server's lease times and rapid commit from the borrowed subnets of c,
+// because they would also change the leases in the site's own pools.
+func (t *translator) dropBorrowedSettings(c *config.Config) {
 	for i := range c.Subnets {
 		if s := &c.Subnets[i]; t.isBorrowed(s.Prefix) {
 			s.Lease = config.LeaseTimes{}
 			s.T1, s.T2 = nil, nil
 			s.T1After, s.T2After = nil, nil
+			s.RapidCommit = nil
 		}
 	}
 }

@@ -160,11 +160,11 @@ func TestSite_GlobalOptionsStay(t *testing.T) {
 	}
 }
 
-// A subnet that only the site has keeps the site's lease time, although dnsmasq has a host in it.
-func TestSite_LeaseTimeStays(t *testing.T) {
+// A subnet that only the site has keeps the site's settings, although dnsmasq has a host in it.
+func TestSite_SettingsStay(t *testing.T) {
 	prefixes := []netip.Prefix{netip.MustParsePrefix("10.80.0.0/24"), netip.MustParsePrefix("2001:db8:80::/64")}
 	const text = "dhcp-range=10.67.1.0,10.67.1.99,255.255.0.0\n" +
-		"dhcp-host=02:67:00:00:00:01,10.80.0.5,[2001:db8:80::5]"
+		"dhcp-host=02:67:00:00:00:01,10.80.0.5,[2001:db8:80::5],h1"
 	from := dnsmasq.Sources{Open: openCopy, Site: importer.Site{Subnets: prefixes}}
 	in, err := dnsmasq.Import("main", []byte(text), from, (*config.Config).Contradictions)
 	if err != nil {
@@ -177,9 +177,12 @@ func TestSite_LeaseTimeStays(t *testing.T) {
 			continue
 		}
 		borrowed++
-		if s.Lease.Default != nil || s.Lease.Max != nil {
-			t.Errorf("%v: got the lease times %+v, want none", s.Prefix, s.Lease)
+		if s.Lease.Default != nil || s.Lease.Max != nil || s.RapidCommit != nil {
+			t.Errorf("%v: got the lease times %+v and rapid commit %v, want none", s.Prefix, s.Lease, s.RapidCommit)
 		}
+	}
+	if c := in.Config; c.Lease.Preferred != nil || c.Preference != nil || len(c.AlwaysSend6) > 0 {
+		t.Errorf("got the settings %+v, want none for DHCPv6, which dnsmasq does not serve", c.Settings)
 	}
 	if borrowed != len(prefixes) {
 		t.Errorf("got %d subnets of the site, want %d", borrowed, len(prefixes))
