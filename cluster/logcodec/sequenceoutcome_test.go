@@ -97,10 +97,11 @@ func (o outcome) add(name string, v reflect.Value) {
 	}
 }
 
-// keyText returns the octets of a key even if it identifies no client.
+// keyText returns the octets of a key even if it identifies no client. It judges by the text, because the
+// last release compiles this file too.
 func keyText(k lease.Key) string {
-	if k.IsClient() {
-		return k.String()
+	if text := k.String(); strings.Contains(text, ":") {
+		return text
 	}
 	return fmt.Sprintf("id:%x", k.Identifier())
 }
