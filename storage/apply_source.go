@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
@@ -114,14 +115,18 @@ func (s *State) source(name string) SourceState {
 }
 
 // followSources updates the sources for a configuration that is about to take effect. A source with another
-// URL has another table, so its status begins anew.
+// URL has another table, so its status begins anew. Its records stay until that table arrives.
 func (s *State) followSources(updated *config.Config) {
 	var list []SourceState
 	for i := range updated.Sources {
 		now := &updated.Sources[i]
 		state := s.source(now.Name)
 		if was := s.config.Source(now.Name); was == nil || was.URL != now.URL {
-			state.Name, state.Status = now.Name, SourceStatus{}
+			state.Name = now.Name
+			state.Status = SourceStatus{Records: state.Status.Records}
+			if s.before(feature.SourceCounts) {
+				state.Status.Records = 0
+			}
 			if state.Updated = s.clock; now.StartPaused {
 				state.Paused, state.Since = true, s.clock
 			}

@@ -215,4 +215,6 @@ const (
 	SyncResults = 11
 	// VendorSubOptions lets a level inherit the sub-options of DHCPv6 option 17 that it does not set itself.
 	VendorSubOptions = 11
+	// SourceCounts keeps the number of a source's reservations when its URL changes.
+	SourceCounts = 11
 )

@@ -210,3 +210,20 @@ func BenchmarkSource_Unchanged(b *testing.B) {
 		})
 	}
 }
+
+func TestSource_AnotherURLKeepsTheCount(t *testing.T) {
+	r, old, failing := newSourceRig(t, ""), newInventory(t), newInventory(t)
+	r.follow(old, "")
+	old.set(says(200, tableOf("1=a 2=b")))
+	admintest.WantCode(t, r.sync(), codes.OK)
+
+	r.follow(failing, "")
+	failing.set(says(500, ""))
+	if err := r.sync(); err == nil {
+		t.Fatal("got no error from the failing inventory")
+	}
+	r.want("a", "1=a 2=b")
+	if got := r.status().GetReservations(); got != 2 {
+		t.Errorf("got a count of %d reservations, want 2", got)
+	}
+}
