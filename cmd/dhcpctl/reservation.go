@@ -409,9 +409,10 @@ func updateReservation(inv *invocation.Invocation, c *cobra.Command, e *configch
 		}
 		return updateMatching(inv, c, req)
 	}
-	resp, err := stated(inv, c, old, update, func(dryRun func() (*adminv1.UpdateReservationResponse, error)) error {
+	confirm := func(dryRun func() (*adminv1.UpdateReservationResponse, error)) error {
 		return confirmLosses(inv, c, req, dryRun)
-	})
+	}
+	resp, err := stated(inv, c, old, update, confirm)
 	if err != nil {
 		return err
 	}

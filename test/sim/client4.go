@@ -109,7 +109,7 @@ type device struct {
 	t1, t2 time.Duration
 	until  time.Duration
 	timers clients.Timers // of its last ACK
-	// declined is the address that it has declined last, and declinedIn the exchange in which it got the address.
+	// declined is the last address that it has declined, and declinedIn the exchange in which it got that.
 	declined   netip.Addr
 	declinedIn dhcpv4.TransactionID
 	// offered is the time when it accepted the OFFER that its REQUEST answers, or 0 if it invented the offer.

@@ -40,7 +40,8 @@ func (t *translator) borrowSubnets() {
 
 // serves6 reports whether dnsmasq has an IPv6 subnet that is not borrowed from the site.
 func (t *translator) serves6() bool {
-	return slices.ContainsFunc(t.subnets6, func(s *subnet) bool { return !slices.Contains(t.Borrowed, s.prefix) })
+	isOwn := func(s *subnet) bool { return !slices.Contains(t.Borrowed, s.prefix) }
+	return slices.ContainsFunc(t.subnets6, isOwn)
 }
 
 // listHosts adds the hosts to the report, except those whose wildcards match many clients.
