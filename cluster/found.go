@@ -117,7 +117,7 @@ func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.S
 	}, func(f *disk.Folder) error { return bootstrap(f, node, old, entries) })
 }
 
-func (i NodeInfo) check() error { return checkMember(i.Name, i.advertise()) }
+func (i *NodeInfo) check() error { return checkMember(i.Name, i.advertise()) }
 
 // ValidName reports whether name is a valid node name.
 func ValidName(name string) bool {

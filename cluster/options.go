@@ -41,12 +41,12 @@ type NodeInfo struct {
 	Witness bool
 }
 
-func (i NodeInfo) level() uint32 { return cmp.Or(i.Level, storage.Level) }
+func (i *NodeInfo) level() uint32 { return cmp.Or(i.Level, storage.Level) }
 
-func (i NodeInfo) advertise() string { return cmp.Or(i.PeerAdvertise, i.PeerListen) }
+func (i *NodeInfo) advertise() string { return cmp.Or(i.PeerAdvertise, i.PeerListen) }
 
 // node returns the member record for this description.
-func (i NodeInfo) node(id storage.NodeID) storage.Node {
+func (i *NodeInfo) node(id storage.NodeID) storage.Node {
 	n := storage.Node{
 		ID: id, Name: i.Name, PeerAddr: i.advertise(), AdminAddr: i.AdminAddr,
 		Level: i.level(), Version: i.Version, Room: i.Room, Witness: i.Witness,
