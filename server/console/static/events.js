@@ -54,15 +54,21 @@ function eventTable(pause, left) {
     table("Events, newest first", columns, [], none, { noun: "event", filter: false, size: most }));
   /** @type {unknown[][]} newest first */
   let rows = [];
+  // Rows are built only when they are drawn, because an import sends far more events than the table shows.
+  /** @type {(() => unknown[])[]} oldest first */
+  let waiting = [];
   let due = 0;
   const draw = () => {
     due = 0;
     if (pause.ariaPressed === "true") return;
+    rows = [...waiting.toReversed().map((build) => build()), ...rows].slice(0, most);
+    waiting = [];
     element.hidden = false;
     element.update(rows);
   };
-  const add = (/** @type {unknown[][]} */ more) => {
-    rows = [...more, ...rows].slice(0, most);
+  const add = (/** @type {(() => unknown[])[]} */ more) => {
+    waiting.push(...more);
+    if (waiting.length > most) waiting.shift();
     due ||= setTimeout(draw, together);
   };
   element.hidden = true;
@@ -87,7 +93,7 @@ function keepEvents(place, left, { search, kind, after }, list) {
     try {
       for await (const { event } of follow("/v1/events", request, left, silence)) {
         after = event.position;
-        list.add(event.kind === "EVENT_KIND_POSITION" ? [] : [cellsOf(event)]);
+        list.add(event.kind === "EVENT_KIND_POSITION" ? [] : [() => cellsOf(event)]);
         started();
       }
     } catch (e) {
@@ -95,7 +101,7 @@ function keepEvents(place, left, { search, kind, after }, list) {
       if (!missed) throw e;
       after = missed.metadata.position;
       list.add([
-        [
+        () => [
           "",
           el("span.warn", {}, "gap"),
           "This node's history does not contain the events before this point.",
