@@ -280,8 +280,11 @@ type WatchEventsRequest struct {
 	Kinds []EventKind `protobuf:"varint,2,rep,packed,name=kinds,proto3,enum=port67.admin.v1.EventKind" json:"kinds,omitempty"`
 	// subnet and search have the same meaning as in ListLeasesRequest. They filter only lease events, so events
 	// of other kinds are still sent.
-	Subnet        string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
-	Search        string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
+	Subnet string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
+	Search string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
+	// max_past_events, if set, limits the events with which the stream catches up. The node skips all but the
+	// newest of the past events that the filters select. The maximum is 10,000.
+	MaxPastEvents uint32 `protobuf:"varint,5,opt,name=max_past_events,json=maxPastEvents,proto3" json:"max_past_events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -342,6 +345,13 @@ func (x *WatchEventsRequest) GetSearch() string {
 		return x.Search
 	}
 	return ""
+}
+
+func (x *WatchEventsRequest) GetMaxPastEvents() uint32 {
+	if x != nil {
+		return x.MaxPastEvents
+	}
+	return 0
 }
 
 type WatchEventsResponse struct {
@@ -1650,12 +1660,13 @@ var File_admin_v1_event_proto protoreflect.FileDescriptor
 
 const file_admin_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x14admin/v1/event.proto\x12\x0fport67.admin.v1\x1a\x15admin/v1/config.proto\x1a\x14admin/v1/lease.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8c\x01\n" +
+	"\x14admin/v1/event.proto\x12\x0fport67.admin.v1\x1a\x15admin/v1/config.proto\x1a\x14admin/v1/lease.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb4\x01\n" +
 	"\x12WatchEventsRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x120\n" +
 	"\x05kinds\x18\x02 \x03(\x0e2\x1a.port67.admin.v1.EventKindR\x05kinds\x12\x16\n" +
 	"\x06subnet\x18\x03 \x01(\tR\x06subnet\x12\x16\n" +
-	"\x06search\x18\x04 \x01(\tR\x06search\"C\n" +
+	"\x06search\x18\x04 \x01(\tR\x06search\x12&\n" +
+	"\x0fmax_past_events\x18\x05 \x01(\rR\rmaxPastEvents\"C\n" +
 	"\x13WatchEventsResponse\x12,\n" +
 	"\x05event\x18\x01 \x01(\v2\x16.port67.admin.v1.EventR\x05event\"\x96\x04\n" +
 	"\x05Event\x12\x1a\n" +

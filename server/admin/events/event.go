@@ -25,7 +25,6 @@ import (
 	"port67/server/admin/api"
 	"port67/server/admin/leases"
 	"port67/server/admin/reservations"
-	"port67/server/diag/lastseen"
 	"port67/server/notify"
 	"port67/storage"
 	"port67/storage/config"
@@ -112,6 +111,7 @@ type subscriber struct {
 	stream grpc.ServerStreamingServer[adminv1.WatchEventsResponse]
 	kinds  []adminv1.EventKind
 	filter api.LeaseFilter
+	past   int // the maximum number of past events to send, or 0 for all
 	next   func() ([]history.Entry, error)
 	at     streamPosition
 	sent   time.Time
@@ -167,6 +167,11 @@ func (f *subscriber) begin(req *adminv1.WatchEventsRequest) (err error) {
 	if err != nil {
 		return err
 	}
+	if req.GetMaxPastEvents() > pastMax {
+		return api.ErrField("max_past_events", "%d is too many: use at most %d, or leave it out to get all",
+			req.GetMaxPastEvents(), pastMax)
+	}
+	f.past = int(req.GetMaxPastEvents())
 	now := f.now()
 	api.AddSenders(f.stream.Context(), f.Backend, &f.filter.Search)
 	if f.at, err = parseStreamPosition(req.GetAfter(), now); err != nil {
@@ -188,6 +193,11 @@ func (f *subscriber) begin(req *adminv1.WatchEventsRequest) (err error) {
 func (f *subscriber) run() error {
 	if err := f.sendPosition(); err != nil {
 		return err
+	}
+	if f.past > 0 {
+		if err := f.sendNewest(); err != nil {
+			return err
+		}
 	}
 	again := time.NewTicker(eventPause)
 	defer again.Stop()
@@ -229,59 +239,6 @@ func (f *subscriber) sendPosition() error {
 	return f.send(&adminv1.Event{Kind: adminv1.EventKind_EVENT_KIND_POSITION, Time: timestamppb.Now()})
 }
 
-// sendJournal sends all new events from the journal.
-func (f *subscriber) sendJournal() error {
-	for {
-		reached := f.now().Position
-		list, err := f.next()
-		if err != nil {
-			return err
-		}
-		if len(list) == 0 {
-			if f.at.Before(reached) {
-				f.at.Position = reached
-			}
-			return nil
-		}
-		f.addSenders(list)
-		for i := range list {
-			f.at.Position = list[i].Position
-			e := f.describe(&list[i])
-			if !f.wants(e.GetKind()) || e.GetLease() != nil && !f.fits(&list[i], e.GetLease()) {
-				continue
-			}
-			if err := f.send(e); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-// addSenders lets the caller's search find the clients of events by the names that they have sent.
-func (f *subscriber) addSenders(list []history.Entry) {
-	if f.filter.Search.IsEmpty() {
-		return
-	}
-	var holders []lastseen.Holder
-	for i := range list {
-		if e := &list[i]; e.Client != "" && f.filter.Has(e.Addr) {
-			holders = append(holders, lastseen.Holder{Client: e.Client, Hardware: e.CHAddr})
-		}
-	}
-	if len(holders) > 0 {
-		api.AddSenders(f.stream.Context(), f.Backend, &f.filter.Search, holders...)
-	}
-}
-
-// fits reports whether a lease event matches the caller's filter.
-func (f *subscriber) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
-	if !f.filter.Has(entry.Addr) {
-		return false
-	}
-	return f.filter.Search.In(e.GetAddress(), e.GetClient(), e.GetHardwareAddress(), e.GetHostname(),
-		e.GetCircuitId(), e.GetRemoteId(), e.GetVendorClass())
-}
-
 // sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
 // a scan gets all events of that scan again. A node that is not current skips the scan and keeps the caller's
 // position, because other nodes may have extended the bookings.
@@ -302,8 +259,8 @@ func (f *subscriber) sendExpired() error {
 	told := false
 	for l := range f.lapsed(ctx, &f.filter, f.at.expired, now) {
 		entry := f.expired(&l)
-		if e := f.describe(&entry); f.fits(&entry, e.GetLease()) {
-			if err := f.send(e); err != nil {
+		if f.fits(&entry) {
+			if err := f.send(f.describe(&entry)); err != nil {
 				return err
 			}
 			told = true

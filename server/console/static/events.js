@@ -16,7 +16,7 @@ const kinds = [
   ["ALARM", "alarms"],
 ];
 const columns = ["Time", "Kind", "Event"];
-const before = 1000; // number of past log entries whose events are shown first
+const before = 1000; // number of past log entries that are searched for the first events
 const most = 500; // maximum number of events shown
 const together = 100; // ms for which events are collected before they are drawn
 const silence = 25_000; // ms; a node sends a message at least every 10 s
@@ -66,8 +66,8 @@ function eventTable(pause, left) {
     element.hidden = false;
     element.update(rows);
   };
-  const add = (/** @type {(() => unknown[])[]} */ more) => {
-    waiting.push(...more);
+  const add = (/** @type {(() => unknown[]) | undefined} */ build) => {
+    if (build) waiting.push(build);
     if (waiting.length > most) waiting.shift();
     due ||= setTimeout(draw, together);
   };
@@ -89,23 +89,21 @@ function keepEvents(place, left, { search, kind, after }, list) {
   let name = "This node";
   /** @type {(started: (value?: unknown) => void) => Promise<void>} */
   const listen = async (started) => {
-    const request = { after, kinds: kind && "EVENT_KIND_" + kind, search };
+    const request = { after, kinds: kind && "EVENT_KIND_" + kind, search, max_past_events: most };
     try {
       for await (const { event } of follow("/v1/events", request, left, silence)) {
         after = event.position;
-        list.add(event.kind === "EVENT_KIND_POSITION" ? [] : [() => cellsOf(event)]);
+        list.add(event.kind === "EVENT_KIND_POSITION" ? undefined : () => cellsOf(event));
         started();
       }
     } catch (e) {
       const missed = e instanceof Refused && e.details.find((d) => d.reason === "MISSED");
       if (!missed) throw e;
       after = missed.metadata.position;
-      list.add([
-        () => [
-          "",
-          el("span.warn", {}, "gap"),
-          "This node's history does not contain the events before this point.",
-        ],
+      list.add(() => [
+        "",
+        el("span.warn", {}, "gap"),
+        "This node's history does not contain the events before this point.",
       ]);
       await listen(started);
     }
