@@ -13,39 +13,48 @@ import (
 // pastMax is the maximum of max_past_events. A stream keeps that many events in memory.
 const pastMax = 10_000
 
-// sendJournal sends all new events from the journal.
-func (f *subscriber) sendJournal() error {
+// readJournal passes the unread events to take, in parts, until it has read all events up to end. It does not
+// wait for the end of the journal, because a busy cluster can add an event during every read.
+func (f *subscriber) readJournal(end history.Position, take func([]history.Entry) error) error {
 	for {
-		reached := f.now().Position
 		list, err := f.next()
-		if err != nil {
+		if err != nil || len(list) == 0 {
 			return err
 		}
-		if len(list) == 0 {
-			if f.at.Before(reached) {
-				f.at.Position = reached
-			}
+		if err := take(list); err != nil {
+			return err
+		}
+		if end.Before(list[len(list)-1].Position) {
 			return nil
 		}
+	}
+}
+
+// sendJournal sends the new events from the journal.
+func (f *subscriber) sendJournal() error {
+	end := f.now().Position
+	err := f.readJournal(end, func(list []history.Entry) error {
 		if err := f.sendEntries(f.appendWanted(nil, list)); err != nil {
 			return err
 		}
 		f.at.Position = list[len(list)-1].Position
+		return nil
+	})
+	if err == nil && f.at.Before(end) {
+		f.at.Position = end
 	}
+	return err
 }
 
-// sendNewest reads the journal to its end or to an error, and sends only the newest of the wanted events.
+// sendNewest sends only the newest of the wanted past events. At a gap, it sends the newest before the gap.
 func (f *subscriber) sendNewest() error {
 	var newest []history.Entry
-	for {
-		list, err := f.next()
-		err = cmp.Or(err, f.stream.Context().Err())
-		if err != nil || len(list) == 0 {
-			return cmp.Or(f.sendEntries(newest), err)
-		}
+	err := f.readJournal(f.now().Position, func(list []history.Entry) error {
 		newest = f.appendWanted(newest, list)
 		newest = newest[max(0, len(newest)-f.past):]
-	}
+		return f.stream.Context().Err()
+	})
+	return cmp.Or(f.sendEntries(newest), err)
 }
 
 // sendEntries sends events of the journal, and moves the caller's position to each.

@@ -10,6 +10,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/history"
 )
 
 // The limit counts the selected events, even within one log entry, and does not apply to new events.
@@ -77,4 +78,30 @@ func TestWatchEvents_MaxPastEventsRefused(t *testing.T) {
 	} {
 		admintest.WantCode(t, receiveAll(client.WatchEvents(admintest.Deadline(t), req)), code)
 	}
+}
+
+// busyCluster applies a log entry before each read of its journal, so a reader never finds the end.
+type busyCluster struct{ *admintest.Cluster }
+
+func (c busyCluster) Follow(after history.Position) (func() ([]history.Entry, error), error) {
+	next, err := c.Cluster.Follow(after)
+	addr := netip.MustParseAddr("10.67.1.30")
+	return func() ([]history.Entry, error) {
+		c.Apply(
+			admintest.Bind(admintest.Client(30, "tablet"), "10.67.0.0/16", addr.String()),
+			storage.ReleaseLease{Addr: addr})
+		return next()
+	}, err
+}
+
+// Past events and alarms do not wait for a pause between the events of other clients.
+func TestWatchEvents_BusyCluster(t *testing.T) {
+	t.Parallel()
+	c := admintest.Sample(t)
+	c.Trouble("n3", "its disk is full")
+	l, _ := admintest.WatchEvents(t, admintest.Connect(t, busyCluster{c}), &adminv1.WatchEventsRequest{
+		After: "0", MaxPastEvents: 1, Search: "laptop",
+		Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_LEASE, adminv1.EventKind_EVENT_KIND_ALARM},
+	})
+	l.Want("10.67.1.5 bound: laptop 02:67:00:00:00:05", "node n3: its disk is full")
 }
