@@ -282,8 +282,9 @@ type WatchEventsRequest struct {
 	// of other kinds are still sent.
 	Subnet string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Search string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
-	// max_past_events, if set, limits the events with which the stream catches up. The node skips all but the
-	// newest of the past events that the filters select. The maximum is 10,000.
+	// max_past_events, if set, limits the past events that are sent from the node's history. The node skips all
+	// but the newest of the events that the filters select. Expiries of leases are not in the history, so they
+	// are all sent. The maximum is 10,000.
 	MaxPastEvents uint32 `protobuf:"varint,5,opt,name=max_past_events,json=maxPastEvents,proto3" json:"max_past_events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -131,7 +131,9 @@ func (s *Service) WatchEvents(req *adminv1.WatchEventsRequest,
 		return api.StatusOf(api.ErrReason(codes.ResourceExhausted, api.ReasonOverloaded,
 			"this node has reached its limit of event streams: end one, or use another node"))
 	}
-	f := &subscriber{Service: s, stream: stream, kinds: req.GetKinds(), known: map[string]*adminv1.Alarm{}}
+	f := &subscriber{
+		Service: s, stream: stream, kinds: req.GetKinds(), sent: time.Now(), known: map[string]*adminv1.Alarm{},
+	}
 	err := f.begin(req)
 	if err == nil {
 		err = f.run()
@@ -191,24 +193,14 @@ func (f *subscriber) begin(req *adminv1.WatchEventsRequest) (err error) {
 
 // run sends events until the call ends or the node stops.
 func (f *subscriber) run() error {
-	if err := f.sendPosition(); err != nil {
+	if err := f.sendBeginning(); err != nil {
 		return err
-	}
-	if f.past > 0 {
-		if err := f.sendNewest(); err != nil {
-			return err
-		}
 	}
 	again := time.NewTicker(eventPause)
 	defer again.Stop()
 	for ctx := f.stream.Context(); ; {
-		for _, tell := range []func() error{f.sendJournal, f.sendExpired, f.sendAlarms} {
+		for _, tell := range []func() error{f.sendJournal, f.sendExpired, f.sendAlarms, f.keepAlive} {
 			if err := tell(); err != nil {
-				return err
-			}
-		}
-		if time.Since(f.sent) >= quietMax {
-			if err := f.sendPosition(); err != nil {
 				return err
 			}
 		}
@@ -237,6 +229,14 @@ func (f *subscriber) send(e *adminv1.Event) error {
 
 func (f *subscriber) sendPosition() error {
 	return f.send(&adminv1.Event{Kind: adminv1.EventKind_EVENT_KIND_POSITION, Time: timestamppb.Now()})
+}
+
+// keepAlive sends the position if the caller has received nothing for quietMax.
+func (f *subscriber) keepAlive() error {
+	if time.Since(f.sent) < quietMax {
+		return nil
+	}
+	return f.sendPosition()
 }
 
 // sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during

@@ -1,8 +1,6 @@
 package events
 
 import (
-	"cmp"
-
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/leases"
@@ -22,6 +20,9 @@ func (f *subscriber) readJournal(end history.Position, take func([]history.Entry
 			return err
 		}
 		if err := take(list); err != nil {
+			return err
+		}
+		if err := f.keepAlive(); err != nil {
 			return err
 		}
 		if end.Before(list[len(list)-1].Position) {
@@ -46,15 +47,30 @@ func (f *subscriber) sendJournal() error {
 	return err
 }
 
-// sendNewest sends only the newest of the wanted past events. At a gap, it sends the newest before the gap.
-func (f *subscriber) sendNewest() error {
-	var newest []history.Entry
-	err := f.readJournal(f.now().Position, func(list []history.Entry) error {
+// sendBeginning sends the first position and, if the caller has set a limit, the newest of the past events.
+// It searches first, so that the caller does not see an empty stream during a long search.
+func (f *subscriber) sendBeginning() error {
+	newest, readErr := f.newestPast()
+	if err := f.sendPosition(); err != nil {
+		return err
+	}
+	if err := f.sendEntries(newest); err != nil {
+		return err
+	}
+	return readErr
+}
+
+// newestPast returns the newest f.past of the wanted events, up to the first error.
+func (f *subscriber) newestPast() (newest []history.Entry, err error) {
+	if f.past == 0 {
+		return nil, nil
+	}
+	err = f.readJournal(f.now().Position, func(list []history.Entry) error {
 		newest = f.appendWanted(newest, list)
 		newest = newest[max(0, len(newest)-f.past):]
 		return f.stream.Context().Err()
 	})
-	return cmp.Or(f.sendEntries(newest), err)
+	return newest, err
 }
 
 // sendEntries sends events of the journal, and moves the caller's position to each.

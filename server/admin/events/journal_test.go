@@ -2,6 +2,7 @@ package events_test
 
 import (
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -104,4 +105,37 @@ func TestWatchEvents_BusyCluster(t *testing.T) {
 		Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_LEASE, adminv1.EventKind_EVENT_KIND_ALARM},
 	})
 	l.Want("10.67.1.5 bound: laptop 02:67:00:00:00:05", "node n3: its disk is full")
+}
+
+// timedCluster notes the time at which its journal is first read.
+type timedCluster struct {
+	*admintest.Cluster
+	read atomic.Pointer[time.Time]
+}
+
+func (c *timedCluster) Follow(after history.Position) (func() ([]history.Entry, error), error) {
+	next, err := c.Cluster.Follow(after)
+	return func() ([]history.Entry, error) {
+		c.read.CompareAndSwap(nil, new(time.Now()))
+		return next()
+	}, err
+}
+
+// The stream begins when the past events are known, so a caller does not conclude too early that none match.
+func TestWatchEvents_BeginsAfterTheSearch(t *testing.T) {
+	t.Parallel()
+	c := &timedCluster{Cluster: admintest.Sample(t)}
+	client := adminv1.NewEventServiceClient(admintest.Connect(t, c))
+	stream, err := client.WatchEvents(admintest.Deadline(t),
+		&adminv1.WatchEventsRequest{After: "0", MaxPastEvents: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err := stream.Recv()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if read := c.read.Load(); read == nil || first.GetEvent().GetTime().AsTime().Before(*read) {
+		t.Errorf("%v was sent before the past events were read", first)
+	}
 }

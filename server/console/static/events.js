@@ -39,6 +39,7 @@ export function events(place, _, parameters, left) {
   });
   let after = parameters.get("after");
   search(place, form, left, (wanted, found, signal) => {
+    pause.ariaPressed = "false"; // A paused table would not show the result.
     keepEvents(found, signal, { ...wanted, after }, eventTable(pause, signal));
     after = null;
   });
@@ -103,7 +104,7 @@ function keepEvents(place, left, { search, kind, after }, list) {
       list.add(() => [
         "",
         el("span.warn", {}, "gap"),
-        "This node's history does not contain the events before this point.",
+        "Some events before this point are not shown, because this node's history is incomplete.",
       ]);
       await listen(started);
     }
