@@ -326,8 +326,8 @@ func obstaclesOfLosses(losses []*adminv1.Loss, allowOutage bool) (out []string) 
 // rollingRelease is the oldest release whose nodes can share a cluster with nodes of this release, and
 // rollingLevel is its feature level.
 const (
-	rollingRelease = "1.1.0"
-	rollingLevel   = 10
+	rollingRelease = "1.2.0"
+	rollingLevel   = 11
 )
 
 // oldNodesAdvice is the refusal to restart a cluster that has nodes before rollingRelease.
@@ -363,7 +363,7 @@ func clusterUpgradeRun(inv *invocation.Invocation) *cobra.Command {
 		Long: `Restart the nodes one at a time, so that they run the release that is installed on their
 machines. Install the package on all nodes first: the cluster never distributes programs.
 To go back, install the older package, and run this command again. If a node runs a
-release before 1.1.0, the command restarts nothing, and prints the steps for that upgrade.
+release before 1.2.0, the command restarts nothing, and prints the steps for that upgrade.
 
 Nothing is restarted unless all nodes were started by systemd and have the same release
 installed. That release must support the cluster's feature level and accept the node

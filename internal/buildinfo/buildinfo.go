@@ -8,7 +8,7 @@ import (
 
 // Release is the number of the release that this source is, or will become. It is in the source, because a
 // source archive and a clone without tags have no other way to know it. ops/deploy/release reads this line.
-const Release = "1.2.0"
+const Release = "1.3.0"
 
 // Version returns the release that was passed to the linker, or else Release.
 func Version(release string) string { return "v" + cmp.Or(release, Release) }

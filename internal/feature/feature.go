@@ -6,7 +6,7 @@
 package feature
 
 // Latest is the highest level that this release supports.
-const Latest = 11
+const Latest = 12
 
 // First is the level of everything in release 0.1.0.
 const First = 1
@@ -217,4 +217,14 @@ const (
 	VendorSubOptions = 11
 	// SourceCounts keeps the number of a source's reservations when its URL changes.
 	SourceCounts = 11
+)
+
+// Level 12.
+const (
+	// LeasesFirst stores an imported lease although no subnet contains its address yet.
+	LeasesFirst = 12
+	// BareRenewals lets the card of a lease renew that lease without the client identifier.
+	BareRenewals = 12
+	// SiteOptions lets a site define and set the options that the server does not need in ordinary replies.
+	SiteOptions = 12
 )

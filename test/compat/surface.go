@@ -22,8 +22,7 @@ var expected = regexp.MustCompile(`^\./proto/[\w/]+\.\w+Client\.\w+: added$`)
 
 // removed matches the names that this release removes on purpose. The release notes have the upgrade step for
 // each. The pattern is emptied at each release.
-var removed = regexp.MustCompile(`(WhoAmIResponse\)?\.(way|Way|GetWay)|` +
-	`ExplainResponse\)?\.(rungs|Rungs|GetRungs)|ExplainRung(\.\w+)?|Vitals\.claim): removed$`)
+var removed = regexp.MustCompile(`^$`)
 
 // compare returns one sorted line for each incompatible change.
 func compare(old, now *surface) (out []string) {

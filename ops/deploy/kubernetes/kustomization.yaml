@@ -4,7 +4,7 @@ kind: Kustomization
 namespace: port67
 resources: [namespace.yaml, port67.yaml]
 images:
-  - {name: port67, newName: registry.example.org/port67, newTag: 1.2.0}
+  - {name: port67, newName: registry.example.org/port67, newTag: 1.3.0}
 configMapGenerator:
   - {name: port67, files: [dhcp.yaml]}
 # An existing cluster is configured with dhcpctl, so a change of this file must not restart the pods.
