@@ -437,7 +437,7 @@ const (
 	routerPrefix    = "2001:db8:1000:ab00::"
 )
 
-// dualStackStory continues story from the time t with the feature levels 7 to 11. n1 is the only member.
+// dualStackStory continues story from the time t with the feature levels 7 to 12. n1 is the only member.
 func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 	addr := netip.MustParseAddr
 	one := func(at lease.Instant, c ...storage.Command) storage.Entry {
@@ -467,6 +467,8 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 	level10.Level = 10
 	level11 := withIPv6
 	level11.Level = 11
+	level12 := withIPv6
+	level12.Level = 12
 	bootHost := reservation.Record{
 		Subnet:   netip.MustParsePrefix("10.67.0.0/16"),
 		Address:  addr("10.67.0.102"),
@@ -508,6 +510,13 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 		one(t+51, storage.NoteFile{Author: "job", Revision: 3}),
 		one(t+51, storage.NoteSync{Forget: true},
 			storage.NoteSync{Run: storage.SyncRun{Host: "head", Trouble: "the file is empty", Every: 10, Trial: true}}),
+		one(t+60, storage.PutNode{Node: level12}, storage.SetLevel{Level: 12}),
+		one(t+61, storage.TakeLease{
+			Client: storage.Client{
+				Key: lease.ClientIDKey([]byte("\x01card-9")), HType: 1, CHAddr: "card-9", Varies: true,
+			},
+			Addr: addr("10.99.0.9"), Left: 1800, AckedTime: 3600, Age: 1800,
+		}),
 	}
 }
 
