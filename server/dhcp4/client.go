@@ -118,6 +118,31 @@ func (c *chooser) recognised(a netip.Addr) Sender {
 	return s
 }
 
+// asHolderOf returns the Sender of a renewal or rebinding of a. If the message has no client identifier, and
+// comes from the card of the running lease, the Sender gets the identifier of that lease. The sender already
+// has the address, so the answer gives it to nobody new. The lease gets no mark, so a host that shares the
+// card still gets another address when it boots (design/clients.md#missing-identifiers).
+//
+// A sender that had the lease before its holder is another machine. So may any sender be, if a restore has
+// left the lease uncertain.
+func (c *chooser) asHolderOf(a netip.Addr) Sender {
+	s := c.Sender
+	if !s.Key.IsHardware() {
+		return s
+	}
+	l, _ := c.view.Lease(a)
+	isRunning := l.StatusAt(c.view.Clock()) == lease.Bound && l.Restored != lease.Uncertain
+	if !isRunning || l.Client.IsHardware() || l.Varies || l.Hardware() != s.Key {
+		return s
+	}
+	if c.view.Displaced(&l, &storage.Client{Key: s.Key, CHAddr: l.CHAddr}) {
+		return s
+	}
+	s.Key = l.Client
+	s.keys = s.query.keys(l.Client)
+	return s
+}
+
 // holder returns the key under which offers are held for the client, on a link that matches clients by m.
 func (q *Query) holder(k lease.Key, m config.Match) lease.Key {
 	hw := q.Hardware()

@@ -153,3 +153,34 @@ func TestExchange_V4_007_P1_NoHardwareAddress(t *testing.T) {
 		}
 	}
 }
+
+// A device that omits its identifier only when it renews keeps its address. Its card gains nothing else.
+func TestExchange_V4_082_RenewalWithoutIdentifier(t *testing.T) {
+	w := newWorld(t, testConfig())
+	_, ack := dora(t, w, identified(Discover, 1, 255, 'h', 'o', 's', 't'), heard("", ""))
+	a := ack.YIAddr.String()
+	holder := w.lease(a).Client
+	for _, to := range []string{"10.67.0.2", ""} {
+		w.advance(3000)
+		got := w.exchange(query(Request, 1).from("", a), heard(a, to))
+		if got.msg.Type != ACK || got.msg.option(optClientID) != nil {
+			t.Errorf("sent to %q: got %v, want an ACK without an identifier", to, got)
+		}
+	}
+	if l := w.lease(a); l.Client != holder || l.Varies || l.Earlier != "" {
+		t.Errorf("got %+v, want the unmarked lease of %v", l, holder)
+	}
+	if got := w.exchange(query(Request, 2).from("", a), heard(a, "10.67.0.2")); got.msg.Type == ACK {
+		t.Errorf("another card: got %v, want no ACK", got)
+	}
+	if got := w.exchange(query(Request, 1, with(optRequestedAddress, ip(a))), heard("", "")); got.msg.Type == ACK {
+		t.Errorf("a boot from the same card: got %v, want no ACK", got)
+	}
+	if _, other := dora(t, w, query(Discover, 1), heard("", "")); other.YIAddr == ack.YIAddr {
+		t.Errorf("P1: a host that shares the card gets %s, too", a)
+	}
+	w.advance(86400)
+	if got := w.exchange(query(Request, 1).from("", a), heard(a, "10.67.0.2")); got.msg.Type == ACK {
+		t.Errorf("after the end of the lease: got %v, want no ACK", got)
+	}
+}

@@ -22,6 +22,9 @@ func (c *chooser) request() Decision {
 	if keeps && !c.query.Relayed() && c.ingress.Src.Addr() != a {
 		c.Irregular = outcome.SourceNotCIAddr // V4-153
 	}
+	if keeps {
+		c.Sender = c.asHolderOf(a)
+	}
 	o := c.locateRequest()
 	switch {
 	case o == outcome.UnknownLink && mode == storage.InitReboot && c.Config.Config.NAKUnknownLinks:

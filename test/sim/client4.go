@@ -216,7 +216,12 @@ func (d *device) transmit() {
 func (d *device) asksRapid() bool { return d.id%3 == 0 }
 
 // nameless reports whether the device omits its identifier in the messages of a phase.
-func (d *device) nameless(p phase) bool { return d.flickers && (p == selecting) == (d.id%2 == 0) }
+func (d *device) nameless(p phase) bool {
+	if d.terse {
+		return p == renewing || p == rebinding
+	}
+	return d.flickers && (p == selecting) == (d.id%2 == 0)
+}
 
 // patience returns the time to wait for an answer (RFC 2131 §4.1), or until the next state.
 func (d *device) patience() time.Duration {

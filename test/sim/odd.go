@@ -19,6 +19,7 @@ type quirks struct {
 	firmware  bool // boots over the network, so firmware and operating system take turns
 	bootp     bool // supports only BOOTP
 	flickers  bool // sends its identifier only in DISCOVER, or only in the other messages
+	terse     bool // omits its identifier only when it renews or rebinds
 	restless  bool // reboots as soon as it has an address
 
 	invented []netip.Addr // the addresses that an inventive device has made up
@@ -33,6 +34,7 @@ func (c *cluster) drawQuirks() (t quirks) {
 		*trait = c.quirkSet>>i&1 == 1 && c.w.oneIn(4)
 	}
 	t.bootp = t.bootp && c.w.oneIn(2)
+	t.terse = t.swapped && !t.flickers // A draw of its own would change the world of every seed.
 	t.liar = t.liar && !c.trusting
 	return t
 }
