@@ -4,7 +4,6 @@ import (
 	"net/netip"
 
 	"port67/internal/feature"
-	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -179,7 +178,7 @@ func (s *State) overtaken(l *lease.Lease, heard, knew lease.Instant) bool {
 
 // heldBy reports whether l is held by client c, or by another identifier of the same reservation.
 func (s *State) heldBy(l *lease.Lease, c *Client) bool {
-	if c.Key == "" || s.config == nil {
+	if c.Key == "" {
 		return false
 	}
 	sub, ok := s.config.SubnetOf(l.Addr)
@@ -230,118 +229,6 @@ func (s *State) releaseLease(c ReleaseLease) Result {
 // anotherHas returns the message for a lease whose client has changed since the operator saw it.
 func anotherHas(l *lease.Lease) string {
 	return "the lease now belongs to " + l.Client.String() + ": check it and try again"
-}
-
-// WhyNoSubnet is the detail of the refusal of an imported lease that is in no subnet.
-const WhyNoSubnet = "no subnet is configured for the address"
-
-// takeLease imports a lease that another server granted. It respects all bookings of this cluster: no booking
-// is lowered (P3), and an address that another client may still use is refused (P6). An address that is
-// reserved for another client or is in no pool is accepted, because its holder uses it anyway. The holder
-// keeps it until the booking ends (P5).
-func (s *State) takeLease(c TakeLease) Result {
-	if c.Declined && c.Client.Key == "" {
-		c.Client.Key = lease.DeclinedElsewhere
-	}
-	if r, ok := checkClient(&c.Client); !ok {
-		return r
-	}
-	// The client that declined an address on the other server may be unknown.
-	declined := c.Client.Key == lease.DeclinedElsewhere && c.Addr.Is6() && c.Bits == 0
-	if !c.Addr.IsValid() || !declined && !s.fits(c.Client.Key, c.Addr, c.Bits) || s.config == nil {
-		return refuse(NoSuchLink, WhyNoSubnet)
-	}
-	sub, ok := s.config.SubnetOf(c.Addr)
-	if !ok {
-		return refuse(NoSuchLink, WhyNoSubnet)
-	}
-	if s.isOwn(c.Addr) {
-		return refuse(NotInPool, s.whyNotOpen(c.Addr))
-	}
-	l, has := s.leases.At(c.Addr, c.Bits, s.clock)
-	q := s.clientOn(&c.Client, sub.Link)
-	held, own := has && l.FreeFrom() > s.clock, has && q.holds(sub, &l)
-	switch {
-	case held && l.Status == lease.Declined && !(c.Declined && own):
-		return refuse(OutOfService, "declined, in quarantine")
-	case held && !own, c.Declined && held && l.Status != lease.Declined:
-		return refuse(InUse, "booked for, or offered to, "+l.Client.String())
-	case !c.Declined && c.Left > 0 && q.pinnedToOther(c.Addr):
-		return refuse(Reserved, "a node may give the address to another device, because of without-quorum: change "+
-			"the reservation or turn the setting off, and import the lease when the address no longer waits")
-	case has && !own && c.Left == 0:
-		return refuse(InUse, "the lease has ended, and "+l.Client.String()+" has had the address since")
-	}
-	return s.take(&c, sub, l, own)
-}
-
-// take stores an accepted import in place of l, the existing lease of the address.
-func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, own bool) Result {
-	booked := s.clock.Add(c.Left)
-	quarantine := c.Declined && c.Left > 0
-	switch {
-	case c.Declined && !quarantine, // The quarantine is over: nothing to store.
-		quarantine && own && l.Withheld >= booked,
-		!c.Declined && own && l.Status != lease.Offered && l.Booked >= booked:
-		return Result{Lease: l, Known: own}
-	case own && !c.Declined && c.Left == 0:
-		return Result{Lease: l, Known: true} // The lease is already stored.
-	}
-	last := max(1, s.clock-lease.Instant(c.Age))
-	next := lease.Lease{
-		Addr: c.Addr, Bits: c.Bits, Client: c.Client.Key, Booked: l.Booked, Reusable: l.Reusable,
-		Start: last, Last: last, AckedTime: c.AckedTime, HType: c.Client.HType, CHAddr: c.Client.CHAddr,
-		Hostname: c.Client.Hostname, RelayInfo: c.Client.RelayInfo, Terms: l.Terms, FirmUntil: l.FirmUntil,
-	}
-	switch {
-	case own && !quarantine && l.Status != lease.Offered && l.Last >= last:
-		next = l // The client has contacted this cluster since.
-	case own:
-		next.Client, next.Start, next.Class = l.Client, min(l.Start, last), l.Class
-		next.Claimed = l.Claimed
-		if s.config.Pinned(c.Addr).Lease > 0 { // A node without a quorum needs the exact identities.
-			next.Client, next.Earlier = c.Client.Key, earlierFor(&l, &c.Client)
-		}
-	}
-	if quarantine {
-		next.Status, next.Withheld = lease.Declined, max(l.Withheld, booked)
-	} else {
-		if next.Status == 0 {
-			next.Status = lease.Bound
-		}
-		if !s.before(feature.OldDevices) {
-			_, next.Reserved = s.reservedFor(&next)
-		}
-		s.stateTerms(sub, &next)
-		next.Booked = max(l.Booked, booked)
-		next.Reusable = max(l.Reusable, s.restOfTaken(booked, c))
-		if c.Left == 0 && !s.before(feature.ExpiredImports) {
-			next.Reusable = max(l.Reusable, booked) // The other server of a pair may know a later holder.
-		}
-	}
-	defer s.keepHolder(c.Addr)()
-	s.leases.Put(next)
-	isRunning := c.Left > 0 && next.Status == lease.Bound
-	isRepeated := own && l.Status == lease.Bound && l.Booked > s.clock && booked <= l.Booked.Add(importJitter)
-	return Result{Lease: next, Known: own, Imported: isRunning && !isRepeated && !s.before(feature.ImportEvents)}
-}
-
-// importJitter is the time by which two imports of the same lease can differ, because its remaining time is
-// rounded, and is computed before the commit.
-const importJitter lease.Seconds = 2
-
-// restOfTaken returns the time from which the address of an imported lease may be given to another client.
-// The grace period is computed from the whole lease time rather than the remaining time, because the client
-// has timed the lease with its own clock since it was granted.
-func (s *State) restOfTaken(booked lease.Instant, c *TakeLease) lease.Instant {
-	if booked == lease.Never {
-		return lease.Never
-	}
-	span := c.Left
-	if c.AckedTime != lease.Infinite {
-		span = max(span, c.AckedTime)
-	}
-	return rest(booked, booked-lease.Instant(span), &s.config.Booking)
 }
 
 // Stage identifies a moment in the life of a lease. Every grant and every release leads to another Stage,

@@ -21,7 +21,16 @@ func (s *State) raise(l *lease.Lease, span lease.Seconds, pool *config.CompiledP
 		length = earned
 	}
 	l.Booked = max(l.Booked, s.clock+length)
-	l.Reusable = max(l.Reusable, rest(l.Booked, s.clock, &s.config.Booking))
+	l.Reusable = max(l.Reusable, rest(l.Booked, s.clock, s.booking()))
+}
+
+// booking returns the settings of bookings. A cluster can have imported leases before its first
+// configuration.
+func (s *State) booking() *config.Booking {
+	if s.config == nil {
+		return new(config.DefaultBooking())
+	}
+	return &s.config.Booking
 }
 
 // booksByTenure reports whether the bookings in pool can depend on how long a client has stayed. They do once
@@ -72,7 +81,7 @@ const rangesCounted = 256
 // use, 1 at 85 % or more, and linear in between. A reserved address gets the full factor, because no other
 // client competes for it.
 func (s *State) factor(pool *config.CompiledPool) uint64 {
-	full := max(uint64(s.config.Booking.FactorPercent), factorOne)
+	full := max(uint64(s.booking().FactorPercent), factorOne)
 	size := s.sizeOf(pool)
 	if size == 0 || full == factorOne || s.heldMost(pool)*1000/size < factorFalls {
 		return full

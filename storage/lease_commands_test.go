@@ -609,7 +609,6 @@ func TestTakeLease_NeverTakesAway_P3_P6(t *testing.T) {
 	w.want(InUse, take(2, b))
 	w.must(Decline{Addr: addr(c), Key: client(4).Key, Held: true})
 	w.want(OutOfService, take(2, c))
-	w.want(NoSuchLink, take(2, "10.99.0.1"))
 	w.want(NoSuchLink, TakeLease{Client: client(2), Addr: netip.MustParseAddr("2001:db8::1")})
 	w.must(PutNode{Node: Node{ID: nodeB, Level: Level, Addresses: []netip.Addr{addr(d)}}})
 	w.want(NotInPool, take(2, d))
@@ -621,8 +620,6 @@ func TestTakeLease_NeverTakesAway_P3_P6(t *testing.T) {
 	if r := w.must(take(2, a)); r.Lease.Client != client(2).Key {
 		t.Errorf("a living one displaces what has ended here: %+v", r.Lease)
 	}
-	bare := newWorld(t, nil)
-	bare.want(NoSuchLink, take(1, a))
 }
 
 // TestTakeLease_ReservedForAnother_P5: the holder keeps the address until its booking ends, and no longer.

@@ -85,9 +85,7 @@ func (s *State) foreseeCommand(c Command) {
 		s.foreseeLease(c.Addr, c.Bits, c.Key, c.AskedLease)
 	case TakeLease:
 		s.foreseeLease(c.Addr, c.Bits, c.Client.Key, 0)
-		if s.config != nil {
-			s.closeAll(s.restOfTaken(s.clock.Add(c.Left), &c))
-		}
+		s.closeAll(s.restOfTaken(s.clock.Add(c.Left), &c))
 	case DeleteLease:
 		if l, ok := s.leases.Get(c.Addr); ok && c.Force {
 			s.distrust(l)

@@ -10,8 +10,12 @@ import (
 // client gets the address before R, so any node and any young backup may repeat it. A revocable lease can go
 // to another client before R, so only the log grants it to a client that boots (safety.md §3).
 
-// termsFor returns the terms on which the current settings grant l, a lease in sub.
+// termsFor returns the terms on which the current settings grant l, a lease in sub. sub is nil if no subnet
+// contains the address.
 func termsFor(sub *config.CompiledSubnet, l *lease.Lease) lease.Terms {
+	if sub == nil {
+		return lease.Firm
+	}
 	r, reserved := sub.ReservationAt(l.Addr)
 	declared := sub.EarlyReuse || reserved && (r.OneDevice || l.Addr.Is6() && sub.Link.Identity.CardHandover)
 	if l.Firmware || declared && l.SharedUntil == 0 {

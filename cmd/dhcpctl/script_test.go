@@ -137,6 +137,7 @@ func scriptLevel(script string) uint32 {
 		"import-csv":         feature.Records - 1,
 		"import-guids":       feature.GUIDs - 1,
 		"import-names":       feature.SentNames - 1,
+		"import-unfinalized": feature.LeasesFirst - 1,
 		"name":               feature.Zones - 1,
 		"others":             feature.Records - 1,
 		"reservation_record": feature.AddedHosts - 1,

@@ -223,8 +223,8 @@ const (
 const (
 	// LeasesFirst stores an imported lease although no subnet contains its address yet.
 	LeasesFirst = 12
-	// BareRenewals lets the card of a lease renew that lease without the client identifier.
-	BareRenewals = 12
+	// VaryingImports stores the mark of an imported lease whose client may omit its identifier.
+	VaryingImports = 12
 	// SiteOptions lets a site define and set the options that the server does not need in ordinary replies.
 	SiteOptions = 12
 )

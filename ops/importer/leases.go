@@ -31,6 +31,12 @@ type Lease struct {
 	RelayInfo []byte // option 82
 	File      string
 	Line      int
+	// OptionalID is set if the file does not show whether the client sends ClientID, or no identifier.
+	OptionalID bool
+	// Guessed is set if the file does not show when the client was last served.
+	Guessed bool
+	// FileAge is the number of seconds by which CountFromNewest has postponed the times of the lease.
+	FileAge uint32
 }
 
 // Key returns the client's identity, as in lease.Lease. It is empty for a declined address without a client.
@@ -69,6 +75,9 @@ func (l *Lease) Unit() string {
 // Heard returns when the client was last served, in seconds since 1970.
 func (l *Lease) Heard() int64 { return l.Expire - int64(l.Lifetime) }
 
+// written is Heard by the clock of the old server.
+func (l *Lease) written() int64 { return l.Heard() - int64(l.FileAge) }
+
 // Endless reports whether l is infinite.
 func (l *Lease) Endless() bool { return l.Lifetime == infinite }
 
@@ -98,7 +107,7 @@ type Leases struct {
 // lease for an address, the lease that is active at now (seconds since 1970) wins. If both or neither are
 // active, the lease whose client was served last wins, whichever server is read first. If both are active
 // for different clients, the winner lasts as long as the longer lease, so that no third client gets the
-// address. Another reports such conflicts in the leases read so far, so call it after the last server, too.
+// address. So it does if the clocks of the files leave doubt about which lease is the last. Another reports such conflicts in the leases read so far, so call it after the last server, too.
 func (s *Leases) Another(now int64) {
 	s.now = now
 	var lost []Lease
@@ -156,12 +165,16 @@ func (s *Leases) merged(conflict func(Lease)) *leaseSet {
 		l := *row
 		other, both := s.first.get(l.unit())
 		living, otherLives := !l.Ended && l.Left(s.now) > 0, !other.Ended && other.Left(s.now) > 0
-		if both && (otherLives && !living || living == otherLives && l.Heard() < other.Heard()) {
+		if both && (otherLives && !living || living == otherLives && l.written() < other.written()) {
 			l, other = other, l
 		}
-		if living && otherLives && l.Key() != other.Key() && !l.Declined && !other.Declined {
+		switch {
+		case !living || !otherLives || l.Declined || other.Declined:
+		case l.Key() != other.Key():
 			l.outlast(&other)
 			conflict(other)
+		case l.Heard() < other.Heard():
+			l.outlast(&other)
 		}
 		out.put(l)
 	}
@@ -197,7 +210,7 @@ func (s *Leases) say(l *Lease, v Verdict, why, todo string) {
 		element += " " + l.Unit()
 	}
 	s.Report.Entries = append(s.Report.Entries, Entry{
-		File: l.File, Line: l.Line, Column: 1, Element: element, Verdict: v, Why: why, Todo: todo,
+		File: l.File, Line: l.Line, Column: 1, Element: element, Verdict: v, Why: why, Todo: todo, Addr: l.Addr,
 	})
 }
 
@@ -212,14 +225,35 @@ func (s *Leases) All() []Lease {
 	return out
 }
 
-// LastHeard returns when a client was last served, in seconds since 1970, or 0 if there are no leases. The
-// time is in the future only if the clocks of the two hosts differ.
-func (s *Leases) LastHeard() int64 {
-	var last int64
-	for _, l := range s.merged(func(Lease) {}).all() {
-		last = max(last, l.Heard())
+// CountFromNewest converts the times of the current server's leases to the clock that shows now, in seconds
+// since 1970. That clock may be ahead of the old server's, so the newest moment at which the file shows a
+// client being served counts as now. An old file then books an address for at most one more lease time.
+//
+// An entry in the future shortens no other lease, because a clock that was wrong once may have written it.
+// Such a lease begins now.
+func (s *Leases) CountFromNewest(now int64) {
+	rows := s.byAddr.all()
+	var newest int64
+	for _, l := range rows {
+		if !l.Guessed {
+			newest = max(newest, l.Heard())
+		}
 	}
-	return last
+	var fileAge int64
+	if newest > 0 {
+		fileAge = min(max(now-newest, 0), infinite)
+	}
+	for _, l := range rows {
+		if l.Ended { // Its end is a fact, so it is never postponed.
+			l.Expire -= max(l.Heard()-now, 0)
+			continue
+		}
+		l.FileAge = uint32(fileAge)
+		l.Expire += fileAge
+		if !l.Guessed {
+			l.Expire -= max(l.Heard()-now, 0)
+		}
+	}
 }
 
 // leaseSet holds one lease per address or prefix, in the order of the file. Reading a million leases in the
@@ -263,7 +297,7 @@ func (s *leaseSet) remove(u addrOrPrefix) {
 	}
 }
 
-// all returns a new list of the leases. The caller must not modify the leases.
+// all returns a new list that points to the stored leases.
 func (s *leaseSet) all() []*Lease {
 	return slices.DeleteFunc(slices.Clone(s.rows), func(l *Lease) bool { return l == nil })
 }

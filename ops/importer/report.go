@@ -17,8 +17,8 @@
 // that is merely similar to the default.
 //
 // Each lease is imported by a TakeLease command with its remaining time, so wall time stays out of the log.
-// The importing host's clock determines that time. A clock that is behind Kea's is detected, but a clock that
-// is ahead shortens the leases.
+// That time counts from the newest entry of the lease file, because neither the old server's clock nor the
+// importing host's is known to be right.
 //
 // This package is a codec.
 package importer
@@ -93,6 +93,8 @@ type Entry struct {
 	// "not imported" if the reason is the omission of another element.
 	Why  string
 	Todo string // the action that the operator should take; empty if there is none
+	// Addr is the address of a lease, if the entry is about that lease alone.
+	Addr netip.Addr
 }
 
 // Place returns the position of the element, for example kea-dhcp4.conf:14:7.

@@ -32,6 +32,7 @@ func (m *Move) takeFromFile(l *importer.Lease, current bool) {
 	if len(l.CHAddr) > 0 {
 		c.Client.HType, c.Client.CHAddr = 1, string(l.CHAddr)
 	}
+	c.Client.Varies = l.OptionalID
 	if current && c.Left > 0 && !l.Ended && !l.Declined {
 		m.give(&c, false)
 	} else {

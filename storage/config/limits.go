@@ -39,6 +39,9 @@ const rateMax = 1_000_000 // more than a node can read
 // DefaultLimits returns the limits that apply if none are configured.
 func DefaultLimits() Limits { return new(Config).withDefaults().Limits }
 
+// DefaultBooking returns the settings of bookings that apply if none are configured.
+func DefaultBooking() Booking { return new(Config).withDefaults().Booking }
+
 // ParseRate reads a rate such as 10/s or 1/s burst 5, or off for no limit. The burst defaults to the number
 // per second.
 func ParseRate(s string) (Rate, error) {

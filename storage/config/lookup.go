@@ -30,7 +30,11 @@ func (c *Compiled) Subnet(p netip.Prefix) (*CompiledSubnet, bool) {
 }
 
 // SubnetOf returns the innermost subnet whose prefix contains a. An invalid address is in no subnet.
+// c may be nil.
 func (c *Compiled) SubnetOf(a netip.Addr) (*CompiledSubnet, bool) {
+	if c == nil {
+		return nil, false
+	}
 	i := sort.Search(len(c.bySubnet), func(i int) bool { return c.bySubnet[i].Prefix.Addr().Compare(a) > 0 })
 	if i == 0 {
 		return nil, false

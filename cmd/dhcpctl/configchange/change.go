@@ -133,6 +133,16 @@ func Replace(inv *invocation.Invocation, c *cobra.Command, e *Flags, diff *admin
 	if err := confirmDiff(inv, c, diff, d); err != nil {
 		return err
 	}
+	if e.Prepare != nil {
+		if _, err := change(expected, true); err != nil {
+			return err
+		}
+		revision, err := e.Prepare(*expected)
+		if err != nil {
+			return err
+		}
+		expected = &revision
+	}
 	resp, err := change(expected, inv.DryRun)
 	if err != nil {
 		return err

@@ -11,10 +11,11 @@
 // the settings of the site file. dhcpctl makes this check, because the node cannot distinguish an import from
 // a file whose author has reverted the edits.
 //
-// With "import --apply --leases --dry-run", the node judges the leases by its present configuration, and
-// dhcpctl corrects the result by the subnets of the new one. Sending the configuration with each page of
-// leases would make the node parse it hundreds of times. dhcpctl sends four pages of leases at a time, which
-// fills batches and leaves room for clients.
+// # Leases
+//
+// The leases go in before the configuration, because nodes answer on a link as soon as it has a subnet.
+// Closing the pools after each import instead would make a site without a lease file wait for two lease times.
+// dhcpctl sends four pages of leases at a time, which fills batches and leaves room for clients.
 //
 // # Sync
 //
@@ -80,10 +81,13 @@ const (
 	reservationPage = 5000
 	// importCalls is the number of concurrent calls. A node prepares some calls while it commits the others.
 	importCalls = 4
-	// clockError is the maximum time by which the clock of the host that wrote a lease file may be ahead of the
-	// local clock.
-	clockError = time.Minute
 )
+
+// leasesHelp is the paragraph on the order of the steps in the help of each import.
+const leasesHelp = `Import the leases before you apply the configuration, because the nodes answer clients as
+soon as they have a subnet. With --apply, the command keeps this order itself. To move one
+VLAN at a time, name its prefixes with --subnet. You can repeat the import. The exit code
+is 1 if the cluster cannot keep the address of a running lease for its client.`
 
 // ImportNoun returns the commands that import from other servers. importCSV is the verb for spreadsheets,
 // which belongs with the reservations and their sources.
@@ -126,13 +130,18 @@ type importJob struct {
 	refusesEmpty       bool // an empty input file is taken for one that is being written
 	// at is the time at which lease files are read, if that is not the present.
 	at time.Time
+	// imports is set if the leases go to a cluster. A rehearsal keeps their times, which match its capture.
+	imports bool
+	// subnets are the prefixes of subnetFlags, to which the import of leases is limited.
+	subnetFlags []string
+	subnets     []netip.Prefix
 
 	report  importer.Report
 	made    *config.Config   // the converted configuration
-	planned *config.Compiled // made, if a dry run has left the cluster without it
+	planned *config.Compiled // made, if leases are imported with it
 	source  string           // the text of made
 	nothing error            // why made would assign no addresses; nil if it would assign some
-	takes   uint64           // number of leases that were imported, or would be
+	leaseCounts
 }
 
 // now returns the time at which lease files are read, in seconds since 1970.
@@ -207,8 +216,9 @@ depend on it are left out, so that their addresses do not go to the wrong client
 
 --leases imports the leases, so that clients keep their addresses. Stop Kea first. Give
 the lease file of Kea's memfile backend; its cleanup files (.completed, .2, .1) are also
-read. Apply the configuration first, or in the same command with --apply. You can repeat
-the import.
+read.
+
+` + leasesHelp + `
 
 DHCPv6 clients renew with the server whose DUID they know. --server-duid imports Kea's
 DUID, so that the cluster answers these renewals. Otherwise the clients get no answer
@@ -278,8 +288,8 @@ they are looked up once, during the import. Hosts that dhcpd stores in its lease
 become reservations if you give --hosts or --leases together with FILE.
 
 --leases imports the leases, so that clients keep their addresses. Stop dhcpd first.
-Apply the configuration first, or in the same command with --apply. You can repeat the
-import.
+
+` + leasesHelp + `
 
 DHCPv6 clients renew with the server whose DUID they know. --server-duid imports dhcpd's
 DUID, so that the cluster answers these renewals. Otherwise the clients get no answer
@@ -288,7 +298,7 @@ until they rebind.`,
   dhcpctl import isc /etc/dhcp/dhcpd.conf /etc/dhcp/dhcpd6.conf --out dhcp.yaml \
     --server-duid /var/lib/dhcp/dhcpd6.leases
   dhcpctl import isc /etc/dhcp/dhcpd.conf --apply --leases /var/lib/dhcp/dhcpd.leases
-  dhcpctl import isc --leases /var/lib/dhcp/dhcpd.leases`,
+  dhcpctl import isc --leases /var/lib/dhcp/dhcpd.leases --subnet 10.67.0.0/16`,
 	})
 	c.Args = cli.Between(0, "FILE", "FILE")
 	k.iscFlags(c.Flags())
@@ -348,14 +358,15 @@ it to the cluster at once. A report shows what was changed or could not be impor
 with the line, the reason and any remedy.
 
 --reservations writes the reservations to a CSV file, with their names and descriptions.
-Import that file with dhcpctl import csv, after the configuration and before the leases.
+Import that file with dhcpctl import csv, right after you have applied the configuration.
 Without this flag, the reservations become part of the configuration, which keeps their
 host names but not their descriptions.
 
 --leases imports the leases, so that clients keep their addresses. First stop the
 Windows server from answering; docs/operations/migrate-windows.md explains how to do
-this and how to export the leases. Apply the configuration first, or in the same command
-with --apply. You can repeat the import.`,
+this and how to export the leases.
+
+` + leasesHelp,
 		Example: `  dhcpctl import microsoft dhcp.xml --out dhcp.yaml --reservations devices.csv
   dhcpctl import microsoft dhcp.xml --apply --leases leases.csv
   dhcpctl import microsoft --leases leases.csv`,
@@ -419,8 +430,8 @@ the dnsmasq host. Otherwise add them to the result yourself.
 
 --leases imports the leases, so that clients keep their addresses. Before you import the
 leases, remove all dhcp-range lines from the dnsmasq configuration and restart dnsmasq.
-Apply the configuration first, or in the same command with --apply. You can repeat the
-import.`,
+
+` + leasesHelp,
 		Example: `  dhcpctl import dnsmasq /etc/dnsmasq.conf --local --out dhcp.yaml
   dhcpctl import dnsmasq /etc/dnsmasq.conf --local --apply --leases /var/lib/misc/dnsmasq.leases
   dhcpctl import dnsmasq --leases /var/lib/misc/dnsmasq.leases`,

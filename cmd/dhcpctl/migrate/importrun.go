@@ -2,30 +2,22 @@ package migrate
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net/netip"
 	"os"
 	"path"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
-	"port67/internal/humanize"
 	"port67/internal/readtext"
 	"port67/internal/textfile"
 	"port67/ops/importer"
@@ -33,13 +25,13 @@ import (
 	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/devicetable"
-	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
 
 // importCommand sets up c as an import command for k, with the flags that all imports share.
 func importCommand(inv *invocation.Invocation, k *importJob, c *cobra.Command) *cobra.Command {
+	k.imports = true
 	c.Args = cli.Between(0, "FILE")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -53,6 +45,8 @@ func importCommand(inv *invocation.Invocation, k *importJob, c *cobra.Command) *
 	f := c.Flags()
 	f.StringArrayVar(&k.leases, "leases", nil, "import the leases of "+k.server+" from this file; "+
 		"for a failover pair give the flag twice, with the file of each server")
+	f.StringSliceVar(&k.subnetFlags, "subnet", nil, "import only the leases in this prefix, such as "+
+		"10.67.0.0/16; may be repeated")
 	f.StringVar(&k.out, "out", "", "write the configuration to this new file")
 	f.BoolVar(&k.apply, "apply", false, "apply the configuration to the cluster")
 	f.BoolVar(&k.strict, "strict", false,
@@ -78,6 +72,9 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 		if k.config == "" && c.Flags().Changed(flag) {
 			return cli.Usagef(c, "%s: --%s requires FILE", c.CommandPath(), flag)
 		}
+	}
+	if err := k.parseSubnets(c); err != nil {
+		return err
 	}
 	if inv.OwnsProcess {
 		defer debug.SetGCPercent(debug.SetGCPercent(importGarbage))
@@ -107,7 +104,8 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 	if refused {
 		fmt.Fprintln(inv.Err, "nothing was written or applied (--strict)")
 	}
-	if k.strict && k.report.Count(importer.Omitted) > 0 {
+	k.adviseOnLeases(inv)
+	if k.unprotected > 0 || k.strict && k.report.Count(importer.Omitted)+k.uncovered > 0 {
 		return invocation.Exit(invocation.ExitRefused)
 	}
 	return nil
@@ -123,17 +121,12 @@ func (k *importJob) read(leases *importer.Leases) error {
 	if err := k.readLeaseFiles(leases); err != nil {
 		return err
 	}
+	k.dropOtherSubnets(&leases.Report)
 	k.report.Add(&leases.Report)
 	for _, e := range leases.Report.Entries {
 		if e.Verdict == importer.Omitted {
 			k.report.Had(importer.LeaseKind, importer.Place{File: e.File, Line: e.Line}, false)
 		}
-	}
-	if ahead := time.Until(time.Unix(leases.LastHeard(), 0)); ahead > clockError {
-		return fmt.Errorf("%s: a client was last served %s in the future: the clock of the host that wrote the "+
-			"file is ahead of this host's clock, so the leases would expire too early or too late; correct this "+
-			"host's clock",
-			strings.Join(k.leases, ", "), humanize.Duration(ahead.Truncate(time.Second)))
 	}
 	return nil
 }
@@ -143,6 +136,9 @@ func (k *importJob) readLeaseFiles(leases *importer.Leases) error {
 	for _, name := range k.leases {
 		if err := k.readLeases(name, leases); err != nil {
 			return err
+		}
+		if k.imports {
+			leases.CountFromNewest(k.now())
 		}
 		if len(k.leases) > 1 {
 			leases.Another(k.now())
@@ -217,19 +213,26 @@ func (k *importJob) convertConfig() error {
 }
 
 // write renders the converted configuration as text.
-func (k *importJob) write() error {
-	source, err := configfile.Encode(k.made)
-	if err != nil {
+func (k *importJob) write() (err error) {
+	if k.source, err = k.render(k.made); err != nil {
 		return err
+	}
+	return k.checkLength()
+}
+
+// render returns the text of c, with the heading of an import.
+func (k *importJob) render(c *config.Config) (string, error) {
+	source, err := configfile.Encode(c)
+	if err != nil {
+		return "", err
 	}
 	files := filepath.Base(k.config)
 	for _, file := range k.beside {
 		files += " and " + filepath.Base(file)
 	}
 	body := k.report.Annotate(string(source))
-	k.source = fmt.Sprintf("%s%s from %s. Its report lists what was changed or not imported.\n%s%s\n%s",
-		configfile.ImportedBegins, k.command, files, checksumBegins, checksumOf(body), body)
-	return k.checkLength()
+	return fmt.Sprintf("%s%s from %s. Its report lists what was changed or not imported.\n%s%s\n%s",
+		configfile.ImportedBegins, k.command, files, checksumBegins, checksumOf(body), body), nil
 }
 
 // checkLength returns an error if the nodes would not accept a text as long as k.source.
@@ -287,7 +290,7 @@ func readMemfile(memfile string, to *importer.Leases) error {
 	return nil
 }
 
-// applyImport writes the output files, applies the configuration and imports the leases, as the flags
+// applyImport writes the output files, imports the leases and applies the configuration, as the flags
 // request.
 func applyImport(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *importer.Leases) error {
 	if err := cli.CheckNew(k.devices, k.out); err != nil {
@@ -309,20 +312,11 @@ func applyImport(inv *invocation.Invocation, c *cobra.Command, k *importJob, lea
 			return err
 		}
 	}
-	if k.apply {
-		if !inv.Yes {
-			k.edit.Amend = func(d *adminv1.DiffConfigResponse) error { return addUndoneEdits(inv, c, k.source, d) }
-		}
-		name := filepath.Base(k.config) + " of " + k.server
-		if err := configchange.Apply(inv, c, &k.edit, name, k.source); err != nil {
-			return err
-		}
-		if inv.DryRun && len(k.leases) > 0 {
-			k.planned, _ = config.Compile(k.made) // The node has found no problem.
-		}
-	}
-	if len(k.leases) > 0 {
-		return importLeases(inv, c, k, leases)
+	switch {
+	case k.apply:
+		return applyWithLeases(inv, c, k, leases)
+	case len(k.leases) > 0:
+		return importLeases(inv, c, k, k.selectLeases(inv, leases))
 	}
 	return nil
 }
@@ -338,123 +332,6 @@ func writeNew(name, text string) error {
 	}
 	_, err = io.WriteString(f, text)
 	return errors.Join(err, f.Close())
-}
-
-// importLeases sends the leases to the cluster in batches of importPage. Refused leases are added to the
-// report. It empties leases.
-func importLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *importer.Leases) error {
-	conn, err := inv.Dial(c)
-	if err != nil {
-		return err
-	}
-	client := adminv1.NewLeaseServiceClient(conn)
-	all, named := leases.All(), leases.InDNS
-	*leases = importer.Leases{} // This frees the second copy of all leases.
-	if inv.OwnsProcess {
-		runtime.GC()
-		debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
-	}
-	line := inv.Progress()
-	var calls []*importCall
-	for sent, done := 0, 0; done < sent || sent < len(all) && err == nil; calls = calls[1:] {
-		for len(calls) < importCalls && sent < len(all) && err == nil {
-			page := all[sent:min(sent+importPage, len(all))]
-			calls = append(calls, sendLeases(inv, c, client, page))
-			sent += len(page)
-		}
-		err = cmp.Or(err, k.await(calls[0]))
-		done += len(calls[0].page)
-		if err == nil {
-			line.Bar(int64(done), int64(len(all)),
-				fmt.Sprintf("%d of %s", done, output.Count(uint64(len(all)), "lease")))
-		}
-	}
-	line.End()
-	if err != nil {
-		fmt.Fprintf(inv.Err, "%d of %d leases were imported before this error; you can run the command again\n",
-			k.takes, len(all))
-		return err
-	}
-	if named > 0 {
-		fmt.Fprintf(inv.Err, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists "+
-			"their zones\n",
-			output.Count(uint64(named), "lease"))
-	}
-	return nil
-}
-
-// importCall is a running call that imports a page of leases.
-type importCall struct {
-	page  []importer.Lease
-	ended sync.WaitGroup
-	resp  *adminv1.ImportLeasesResponse
-	err   error
-}
-
-// sendLeases starts the import of a page.
-func sendLeases(inv *invocation.Invocation, c *cobra.Command, client adminv1.LeaseServiceClient,
-	page []importer.Lease) *importCall {
-	req := &adminv1.ImportLeasesRequest{ValidateOnly: inv.DryRun}
-	now := time.Now().Unix()
-	for i := range page {
-		req.Leases = append(req.Leases, importedLease(&page[i], now))
-	}
-	call := &importCall{page: page}
-	call.ended.Go(func() {
-		ctx, cancel := inv.Deadline(c, invocation.WaitLong)
-		defer cancel()
-		call.resp, call.err = client.ImportLeases(ctx, req)
-	})
-	return call
-}
-
-// await waits for the end of a call, and adds its results to the report.
-func (k *importJob) await(call *importCall) error {
-	call.ended.Wait()
-	for i, r := range call.resp.GetResults() {
-		l := &call.page[i]
-		if k.planned != nil {
-			judgeSubnet(k.planned, l.Addr, r)
-		}
-		k.report.Had(importer.LeaseKind, importer.Place{File: l.File, Line: l.Line}, r.GetTaken())
-		if r.GetTaken() {
-			k.takes++
-			continue
-		}
-		k.report.Entries = append(k.report.Entries, importer.Entry{
-			File: l.File, Line: l.Line, Column: 1, Element: "lease " + r.GetAddress(),
-			Verdict: importer.Omitted, Why: r.GetReason(), Todo: "see dhcpctl lease show " + r.GetAddress(),
-		})
-	}
-	return call.err
-}
-
-// judgeSubnet corrects the result of a dry run for the lease of a. The node has judged the lease by its own
-// subnets, but the real run applies the configuration planned first.
-func judgeSubnet(planned *config.Compiled, a netip.Addr, r *adminv1.ImportedResult) {
-	if _, served := planned.SubnetOf(a); !served {
-		r.Taken = false
-		r.Reason = storage.WhyNoSubnet
-	} else if r.GetReason() == storage.WhyNoSubnet {
-		r.Taken = true
-	}
-}
-
-// importedLease converts a lease to its API form. now is in seconds since 1970.
-func importedLease(l *importer.Lease, now int64) *adminv1.ImportedLease {
-	out := &adminv1.ImportedLease{
-		Address: l.Unit(), HardwareAddress: config.FormatHardware(l.CHAddr), Hostname: l.Hostname,
-		Declined: l.Declined, RelayAgentInfo: l.RelayInfo,
-		Age: durationpb.New(time.Duration(l.Age(now)) * time.Second),
-	}
-	if key := l.Key(); key != "" {
-		out.Client = key.String()
-	}
-	if !l.Endless() {
-		out.Remaining = durationpb.New(time.Duration(l.Left(now)) * time.Second)
-		out.LeaseTime = durationpb.New(time.Duration(l.Lifetime) * time.Second)
-	}
-	return out
 }
 
 // checkBootFolder reports the private files in the folder of a TFTP server that the nodes replace, because

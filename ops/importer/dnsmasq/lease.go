@@ -118,6 +118,7 @@ func nameAndEnd(l *importer.Lease, name string, end, now int64) {
 	if name != "*" {
 		l.Hostname, _ = importer.Hostname(name)
 	}
+	l.Guessed = true
 	switch {
 	case end == 0:
 		l.Lifetime, l.Expire = math.MaxUint32, now+math.MaxUint32

@@ -189,7 +189,9 @@ func leaseOf(s *statement) (l importer.Lease, err error) {
 		ends = never
 	case ended:
 		ends = min(ends, heard)
+		l.Ended = true
 	}
+	l.Guessed = heard == 0
 	l.SetTimes(heard, ends)
 	return l, nil
 }

@@ -133,6 +133,7 @@ func lease6(k *statement, l *importer.Lease, heard int64) error {
 			return fmt.Errorf("%s: %w", s.key(), err)
 		}
 	}
+	l.Guessed = heard == 0
 	heard = cmp.Or(heard, ends-int64(lifetime))
 	switch {
 	case lifetime == infinite || ends == never:

@@ -265,7 +265,9 @@ func leaseOf(l *importer.Lease, now int64, fields map[string]string, order dateO
 		}
 		if len(shown) == 6 {
 			l.CHAddr = shown
+			l.OptionalID = true // Windows shows the usual identifier and a missing one alike.
 		}
+		l.Ended = state == "expired" || state == "doomed"
 		l.Hostname, _ = importer.Hostname(fields[columnHostname])
 	case "declined": // The client and host name columns contain only placeholders.
 		l.Declined = true
@@ -317,7 +319,8 @@ func timesOf(l *importer.Lease, now int64, fields map[string]string, order dateO
 		}
 	}
 	l.Expire, certain = now+min(seconds, math.MaxUint32), true
-	if end := (&row{fields: fields}).endOf(); end != "" {
+	end := (&row{fields: fields}).endOf()
+	if end != "" {
 		m, err := parseDateTime(end)
 		if err != nil {
 			return true, err
@@ -326,9 +329,11 @@ func timesOf(l *importer.Lease, now int64, fields map[string]string, order dateO
 			return true, err
 		}
 	}
+	l.Guessed = end == "" || !certain || fields[columnSeconds] == "" || l.Expire-now > seconds
 	// The scope's lease time may have been shortened since the lease was granted.
 	if seconds = max(seconds, l.Expire-now); seconds >= math.MaxUint32 {
 		seconds, l.Expire = math.MaxUint32, now+math.MaxUint32 // The lease is infinite.
+		l.Guessed = true
 	}
 	l.Lifetime = uint32(seconds)
 	return certain, nil

@@ -2565,8 +2565,14 @@ type ImportedLease struct {
 	Declined bool `protobuf:"varint,8,opt,name=declined,proto3" json:"declined,omitempty"`
 	// relay_agent_info is option 82 as received.
 	RelayAgentInfo []byte `protobuf:"bytes,9,opt,name=relay_agent_info,json=relayAgentInfo,proto3" json:"relay_agent_info,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// identifier_optional is true if the other server does not show whether the client sends the identifier in
+	// client. The lease then also belongs to messages from hardware_address that have no identifier.
+	IdentifierOptional bool `protobuf:"varint,10,opt,name=identifier_optional,json=identifierOptional,proto3" json:"identifier_optional,omitempty"`
+	// file_age is the age of the newest entry of the lease file, if remaining and age count from that entry
+	// instead of from the present. It keeps an old file from replacing a newer lease.
+	FileAge       *durationpb.Duration `protobuf:"bytes,11,opt,name=file_age,json=fileAge,proto3" json:"file_age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportedLease) Reset() {
@@ -2662,6 +2668,20 @@ func (x *ImportedLease) GetRelayAgentInfo() []byte {
 	return nil
 }
 
+func (x *ImportedLease) GetIdentifierOptional() bool {
+	if x != nil {
+		return x.IdentifierOptional
+	}
+	return false
+}
+
+func (x *ImportedLease) GetFileAge() *durationpb.Duration {
+	if x != nil {
+		return x.FileAge
+	}
+	return nil
+}
+
 type ImportLeasesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// leases contains at most 1000 leases.
@@ -2724,7 +2744,12 @@ type ImportedResult struct {
 	// known is true if the cluster already knew the client as the holder of the address.
 	Known bool `protobuf:"varint,3,opt,name=known,proto3" json:"known,omitempty"`
 	// reason says why the lease was refused.
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// no_subnet is true if no subnet contains the address. The lease is stored nevertheless, and takes effect
+	// when its subnet is added. Below feature level 12, it is refused.
+	NoSubnet bool `protobuf:"varint,5,opt,name=no_subnet,json=noSubnet,proto3" json:"no_subnet,omitempty"`
+	// node_address is true if the lease was refused because a node has the address, which no client gets.
+	NodeAddress   bool `protobuf:"varint,6,opt,name=node_address,json=nodeAddress,proto3" json:"node_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2785,6 +2810,20 @@ func (x *ImportedResult) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *ImportedResult) GetNoSubnet() bool {
+	if x != nil {
+		return x.NoSubnet
+	}
+	return false
+}
+
+func (x *ImportedResult) GetNodeAddress() bool {
+	if x != nil {
+		return x.NodeAddress
+	}
+	return false
 }
 
 type ImportLeasesResponse struct {
@@ -3025,7 +3064,7 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\"{\n" +
 	"\x13RenewLeasesResponse\x12,\n" +
 	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x126\n" +
-	"\x06result\x18\x02 \x01(\x0e2\x1e.port67.admin.v1.RenewalResultR\x06result\"\xee\x02\n" +
+	"\x06result\x18\x02 \x01(\x0e2\x1e.port67.admin.v1.RenewalResultR\x06result\"\xd5\x03\n" +
 	"\rImportedLease\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12)\n" +
@@ -3036,15 +3075,20 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"lease_time\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\tleaseTime\x12+\n" +
 	"\x03age\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x1a\n" +
 	"\bdeclined\x18\b \x01(\bR\bdeclined\x12(\n" +
-	"\x10relay_agent_info\x18\t \x01(\fR\x0erelayAgentInfo\"r\n" +
+	"\x10relay_agent_info\x18\t \x01(\fR\x0erelayAgentInfo\x12/\n" +
+	"\x13identifier_optional\x18\n" +
+	" \x01(\bR\x12identifierOptional\x124\n" +
+	"\bfile_age\x18\v \x01(\v2\x19.google.protobuf.DurationR\afileAge\"r\n" +
 	"\x13ImportLeasesRequest\x126\n" +
 	"\x06leases\x18\x01 \x03(\v2\x1e.port67.admin.v1.ImportedLeaseR\x06leases\x12#\n" +
-	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"n\n" +
+	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"\xae\x01\n" +
 	"\x0eImportedResult\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
 	"\x05taken\x18\x02 \x01(\bR\x05taken\x12\x14\n" +
 	"\x05known\x18\x03 \x01(\bR\x05known\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"Q\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1b\n" +
+	"\tno_subnet\x18\x05 \x01(\bR\bnoSubnet\x12!\n" +
+	"\fnode_address\x18\x06 \x01(\bR\vnodeAddress\"Q\n" +
 	"\x14ImportLeasesResponse\x129\n" +
 	"\aresults\x18\x01 \x03(\v2\x1f.port67.admin.v1.ImportedResultR\aresults*\xad\x01\n" +
 	"\vLeaseStatus\x12\x1c\n" +
@@ -3197,33 +3241,34 @@ var file_admin_v1_lease_proto_depIdxs = []int32{
 	35, // 42: port67.admin.v1.ImportedLease.remaining:type_name -> google.protobuf.Duration
 	35, // 43: port67.admin.v1.ImportedLease.lease_time:type_name -> google.protobuf.Duration
 	35, // 44: port67.admin.v1.ImportedLease.age:type_name -> google.protobuf.Duration
-	30, // 45: port67.admin.v1.ImportLeasesRequest.leases:type_name -> port67.admin.v1.ImportedLease
-	32, // 46: port67.admin.v1.ImportLeasesResponse.results:type_name -> port67.admin.v1.ImportedResult
-	8,  // 47: port67.admin.v1.LeaseService.ListLeases:input_type -> port67.admin.v1.ListLeasesRequest
-	11, // 48: port67.admin.v1.LeaseService.GetLease:input_type -> port67.admin.v1.GetLeaseRequest
-	18, // 49: port67.admin.v1.LeaseService.ListLeaseHistory:input_type -> port67.admin.v1.ListLeaseHistoryRequest
-	13, // 50: port67.admin.v1.LeaseService.WatchLeases:input_type -> port67.admin.v1.WatchLeasesRequest
-	20, // 51: port67.admin.v1.LeaseService.ReleaseLease:input_type -> port67.admin.v1.ReleaseLeaseRequest
-	22, // 52: port67.admin.v1.LeaseService.DeleteLease:input_type -> port67.admin.v1.DeleteLeaseRequest
-	24, // 53: port67.admin.v1.LeaseService.QuarantineLease:input_type -> port67.admin.v1.QuarantineLeaseRequest
-	26, // 54: port67.admin.v1.LeaseService.ClearDeclined:input_type -> port67.admin.v1.ClearDeclinedRequest
-	28, // 55: port67.admin.v1.LeaseService.RenewLeases:input_type -> port67.admin.v1.RenewLeasesRequest
-	31, // 56: port67.admin.v1.LeaseService.ImportLeases:input_type -> port67.admin.v1.ImportLeasesRequest
-	9,  // 57: port67.admin.v1.LeaseService.ListLeases:output_type -> port67.admin.v1.ListLeasesResponse
-	12, // 58: port67.admin.v1.LeaseService.GetLease:output_type -> port67.admin.v1.GetLeaseResponse
-	19, // 59: port67.admin.v1.LeaseService.ListLeaseHistory:output_type -> port67.admin.v1.ListLeaseHistoryResponse
-	14, // 60: port67.admin.v1.LeaseService.WatchLeases:output_type -> port67.admin.v1.WatchLeasesResponse
-	21, // 61: port67.admin.v1.LeaseService.ReleaseLease:output_type -> port67.admin.v1.ReleaseLeaseResponse
-	23, // 62: port67.admin.v1.LeaseService.DeleteLease:output_type -> port67.admin.v1.DeleteLeaseResponse
-	25, // 63: port67.admin.v1.LeaseService.QuarantineLease:output_type -> port67.admin.v1.QuarantineLeaseResponse
-	27, // 64: port67.admin.v1.LeaseService.ClearDeclined:output_type -> port67.admin.v1.ClearDeclinedResponse
-	29, // 65: port67.admin.v1.LeaseService.RenewLeases:output_type -> port67.admin.v1.RenewLeasesResponse
-	33, // 66: port67.admin.v1.LeaseService.ImportLeases:output_type -> port67.admin.v1.ImportLeasesResponse
-	57, // [57:67] is the sub-list for method output_type
-	47, // [47:57] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	35, // 45: port67.admin.v1.ImportedLease.file_age:type_name -> google.protobuf.Duration
+	30, // 46: port67.admin.v1.ImportLeasesRequest.leases:type_name -> port67.admin.v1.ImportedLease
+	32, // 47: port67.admin.v1.ImportLeasesResponse.results:type_name -> port67.admin.v1.ImportedResult
+	8,  // 48: port67.admin.v1.LeaseService.ListLeases:input_type -> port67.admin.v1.ListLeasesRequest
+	11, // 49: port67.admin.v1.LeaseService.GetLease:input_type -> port67.admin.v1.GetLeaseRequest
+	18, // 50: port67.admin.v1.LeaseService.ListLeaseHistory:input_type -> port67.admin.v1.ListLeaseHistoryRequest
+	13, // 51: port67.admin.v1.LeaseService.WatchLeases:input_type -> port67.admin.v1.WatchLeasesRequest
+	20, // 52: port67.admin.v1.LeaseService.ReleaseLease:input_type -> port67.admin.v1.ReleaseLeaseRequest
+	22, // 53: port67.admin.v1.LeaseService.DeleteLease:input_type -> port67.admin.v1.DeleteLeaseRequest
+	24, // 54: port67.admin.v1.LeaseService.QuarantineLease:input_type -> port67.admin.v1.QuarantineLeaseRequest
+	26, // 55: port67.admin.v1.LeaseService.ClearDeclined:input_type -> port67.admin.v1.ClearDeclinedRequest
+	28, // 56: port67.admin.v1.LeaseService.RenewLeases:input_type -> port67.admin.v1.RenewLeasesRequest
+	31, // 57: port67.admin.v1.LeaseService.ImportLeases:input_type -> port67.admin.v1.ImportLeasesRequest
+	9,  // 58: port67.admin.v1.LeaseService.ListLeases:output_type -> port67.admin.v1.ListLeasesResponse
+	12, // 59: port67.admin.v1.LeaseService.GetLease:output_type -> port67.admin.v1.GetLeaseResponse
+	19, // 60: port67.admin.v1.LeaseService.ListLeaseHistory:output_type -> port67.admin.v1.ListLeaseHistoryResponse
+	14, // 61: port67.admin.v1.LeaseService.WatchLeases:output_type -> port67.admin.v1.WatchLeasesResponse
+	21, // 62: port67.admin.v1.LeaseService.ReleaseLease:output_type -> port67.admin.v1.ReleaseLeaseResponse
+	23, // 63: port67.admin.v1.LeaseService.DeleteLease:output_type -> port67.admin.v1.DeleteLeaseResponse
+	25, // 64: port67.admin.v1.LeaseService.QuarantineLease:output_type -> port67.admin.v1.QuarantineLeaseResponse
+	27, // 65: port67.admin.v1.LeaseService.ClearDeclined:output_type -> port67.admin.v1.ClearDeclinedResponse
+	29, // 66: port67.admin.v1.LeaseService.RenewLeases:output_type -> port67.admin.v1.RenewLeasesResponse
+	33, // 67: port67.admin.v1.LeaseService.ImportLeases:output_type -> port67.admin.v1.ImportLeasesResponse
+	58, // [58:68] is the sub-list for method output_type
+	48, // [48:58] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_lease_proto_init() }

@@ -72,7 +72,7 @@ type LeaseServiceClient interface {
 	RenewLeases(ctx context.Context, in *RenewLeasesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RenewLeasesResponse], error)
 	// ImportLeases imports leases from another server, so that clients keep their addresses. Each lease is
 	// accepted or refused individually, but a malformed lease makes the whole call fail. Importing the same
-	// leases again is harmless.
+	// leases again is harmless. Import the leases of a subnet before you add the subnet.
 	ImportLeases(ctx context.Context, in *ImportLeasesRequest, opts ...grpc.CallOption) (*ImportLeasesResponse, error)
 }
 
@@ -239,7 +239,7 @@ type LeaseServiceServer interface {
 	RenewLeases(*RenewLeasesRequest, grpc.ServerStreamingServer[RenewLeasesResponse]) error
 	// ImportLeases imports leases from another server, so that clients keep their addresses. Each lease is
 	// accepted or refused individually, but a malformed lease makes the whole call fail. Importing the same
-	// leases again is harmless.
+	// leases again is harmless. Import the leases of a subnet before you add the subnet.
 	ImportLeases(context.Context, *ImportLeasesRequest) (*ImportLeasesResponse, error)
 	mustEmbedUnimplementedLeaseServiceServer()
 }

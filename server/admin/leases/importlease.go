@@ -1,6 +1,7 @@
 package leases
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -35,17 +36,42 @@ func (s *Service) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesReq
 		}
 		commands[i].Author = api.AuthorOf(ctx)
 	}
-	if req.GetValidateOnly() {
-		return s.validateImport(ctx, commands)
-	}
-	resp := &adminv1.ImportLeasesResponse{Results: make([]*adminv1.ImportedResult, len(commands))}
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
-	err := s.Cluster.Act(ctx, fmt.Sprintf("%d leases", len(commands)), func() error {
-		results, err := s.proposeAll(ctx, commands)
+	var results []storage.Result
+	err := s.Read(ctx, false, func(v storage.View) {
+		for i, l := range req.GetLeases() {
+			if age := l.GetFileAge(); age != nil {
+				commands[i] = v.WithFileAge(commands[i], spanOf(age))
+			}
+		}
+		if req.GetValidateOnly() {
+			results = v.DryRunImport(commands)
+		}
+	})
+	if err == nil && !req.GetValidateOnly() {
+		results, err = s.storeImport(ctx, commands)
+	}
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminv1.ImportLeasesResponse{}
+	s.Cluster.Read(func(v storage.View) {
+		for i := range results {
+			resp.Results = append(resp.Results, importedResult(v, &commands[i], &results[i]))
+		}
+	})
+	return resp, nil
+}
+
+// storeImport proposes the commands, and writes one audit record for all of them.
+func (s *Service) storeImport(ctx context.Context, commands []storage.TakeLease) ([]storage.Result, error) {
+	var results []storage.Result
+	subject := fmt.Sprintf("%d leases", len(commands))
+	err := s.Cluster.Act(ctx, subject, func() (err error) {
+		results, err = s.proposeAll(ctx, commands)
 		var diff access.Diff
 		for i := range results {
-			resp.Results[i] = importedResult(&commands[i], results[i])
 			if results[i].Refusal == storage.Granted {
 				auditvalues.ImportedLease(&diff, &commands[i])
 			}
@@ -56,11 +82,11 @@ func (s *Service) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesReq
 	if err != nil {
 		return nil, err
 	}
-	s.NoteChange(ctx, fmt.Sprintf("%d leases", len(commands)), "TakeLease")
-	return resp, nil
+	s.NoteChange(ctx, subject, "TakeLease")
+	return results, nil
 }
 
-// proposeAll proposes the commands together. ImportLeases writes one audit record for all of them.
+// proposeAll proposes the commands together.
 func (s *Service) proposeAll(ctx context.Context, takes []storage.TakeLease) ([]storage.Result, error) {
 	commands := make([]storage.Command, len(takes))
 	for i, c := range takes {
@@ -70,28 +96,19 @@ func (s *Service) proposeAll(ctx context.Context, takes []storage.TakeLease) ([]
 }
 
 // importedResult converts the result of importing one lease.
-func importedResult(c *storage.TakeLease, r storage.Result) *adminv1.ImportedResult {
+func importedResult(v storage.View, c *storage.TakeLease, r *storage.Result) *adminv1.ImportedResult {
+	_, hasSubnet := v.Config().SubnetOf(c.Addr)
 	out := &adminv1.ImportedResult{
-		Address: lease.FormatUnit(c.Addr, c.Bits), Taken: r.Refusal == storage.Granted, Known: r.Known,
+		Address:     lease.FormatUnit(c.Addr, c.Bits),
+		Taken:       r.Refusal == storage.Granted,
+		Known:       r.Known,
+		NoSubnet:    !hasSubnet,
+		NodeAddress: r.Refusal == storage.NotInPool,
 	}
 	if !out.Taken {
-		if out.Reason = r.Detail; out.Reason == "" {
-			out.Reason = api.RefusalText(r.Refusal)
-		}
+		out.Reason = cmp.Or(r.Detail, api.RefusalText(r.Refusal))
 	}
 	return out
-}
-
-// validateImport reports which leases would be imported, without changing anything.
-func (s *Service) validateImport(ctx context.Context, commands []storage.TakeLease,
-) (*adminv1.ImportLeasesResponse, error) {
-	var results []storage.Result
-	err := s.Read(ctx, false, func(v storage.View) { results = v.DryRunImport(commands) })
-	resp := &adminv1.ImportLeasesResponse{}
-	for i := range results {
-		resp.Results = append(resp.Results, importedResult(&commands[i], results[i]))
-	}
-	return resp, err
 }
 
 // takeLeaseOf converts one imported lease to a command.
@@ -123,6 +140,11 @@ func takeLeaseOf(l *adminv1.ImportedLease) (storage.TakeLease, error) {
 	}
 	if htype, octets, ok := c.Client.Key.Hardware(); ok {
 		c.Client.HType, c.Client.CHAddr = htype, string(octets)
+	}
+	c.Client.Varies = l.GetIdentifierOptional()
+	if c.Client.Varies && (c.Addr.Is6() || c.Client.Key.IsHardware() || c.Client.CHAddr == "") {
+		return c, fmt.Errorf("identifier_optional: it needs an IPv4 address, a client identifier and a " +
+			"hardware address")
 	}
 	// Other servers store the name as the client sent it, and the name becomes a DNS name here.
 	c.Client.Hostname, c.Client.RelayInfo = dhcp.CleanHostname(l.GetHostname()), string(l.GetRelayAgentInfo())

@@ -1,0 +1,253 @@
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"port67/cmd/dhcpctl/invocation"
+	"port67/cmd/dhcpctl/output"
+	"port67/cmd/internal/cli"
+	"port67/internal/textfile"
+	"port67/ops/importer"
+	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
+	"port67/storage/config"
+)
+
+// leaseCounts holds the results of an import of leases, or of its dry run.
+type leaseCounts struct {
+	takes uint64 // leases that were imported
+	// waiting counts the imported leases that have no subnet when the command ends. uncovered counts those of
+	// them that neither the converted configuration nor --subnet expects.
+	waiting, uncovered int
+	// unprotected counts the running leases that were refused, and whose addresses other clients have or can
+	// get.
+	unprotected int
+	elsewhere   int // leases outside the prefixes of --subnet
+	inDNS       int // leases for which the old server wrote a name to the DNS
+	// early holds the leases that the cluster accepts only after it has their subnets in the converted
+	// configuration, because its feature level is too low.
+	early []importer.Lease
+}
+
+// parseSubnets reads the values of --subnet.
+func (k *importJob) parseSubnets(c *cobra.Command) error {
+	switch {
+	case len(k.subnetFlags) == 0:
+		return nil
+	case len(k.leases) == 0:
+		return cli.Usagef(c, "%s: --subnet requires --leases", c.CommandPath())
+	case k.apply:
+		return cli.Usagef(c, "%s: --subnet cannot be used with --apply, which would serve the other subnets "+
+			"without their leases: import the leases, and then apply a file that has only the moved subnets",
+			c.CommandPath())
+	}
+	for _, text := range k.subnetFlags {
+		p, err := netip.ParsePrefix(textfile.Trim(text))
+		if err != nil {
+			return cli.Usagef(c, "--subnet: %q is not a prefix: use the form 10.67.0.0/16", text)
+		}
+		if p != p.Masked() {
+			return cli.Usagef(c, "--subnet: %s has host bits set: did you mean %s", p, p.Masked())
+		}
+		k.subnets = append(k.subnets, p)
+	}
+	return nil
+}
+
+// isElsewhere reports whether --subnet excludes address a.
+func (k *importJob) isElsewhere(a netip.Addr) bool {
+	return len(k.subnets) > 0 && a.IsValid() &&
+		!slices.ContainsFunc(k.subnets, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// dropOtherSubnets removes the entries about leases that --subnet excludes from a report.
+func (k *importJob) dropOtherSubnets(r *importer.Report) {
+	r.Entries = slices.DeleteFunc(r.Entries, func(e importer.Entry) bool { return k.isElsewhere(e.Addr) })
+}
+
+// selectLeases returns the leases to import, and empties leases. It reports each prefix of --subnet that has
+// none, because the prefix may be mistyped.
+func (k *importJob) selectLeases(inv *invocation.Invocation, leases *importer.Leases) []importer.Lease {
+	all := leases.All()
+	k.inDNS = leases.InDNS
+	*leases = importer.Leases{} // This frees the second copy of all leases.
+	if inv.OwnsProcess {
+		runtime.GC()
+		debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
+	}
+	selected := slices.DeleteFunc(all, func(l importer.Lease) bool { return k.isElsewhere(l.Addr) })
+	k.elsewhere = len(all) - len(selected)
+	for _, p := range k.subnets {
+		first, _ := slices.BinarySearchFunc(selected, p.Addr(), func(l importer.Lease, a netip.Addr) int {
+			return l.Addr.Compare(a)
+		})
+		if first == len(selected) || !p.Contains(selected[first].Addr) {
+			k.report.Say(importer.Place{File: k.leases[0], Line: 1, Column: 1, Element: "--subnet " + p.String()},
+				importer.Omitted, "no lease is in this prefix", "check the prefix and the file")
+		}
+	}
+	return selected
+}
+
+// importLeases sends leases to the cluster in batches of importPage, and adds the results to the report.
+func importLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, all []importer.Lease) error {
+	conn, err := inv.Dial(c)
+	if err != nil {
+		return err
+	}
+	if k.made != nil && k.planned == nil {
+		k.planned, _ = config.Compile(k.made) // The importer has validated it.
+	}
+	client := adminv1.NewLeaseServiceClient(conn)
+	line := inv.Progress()
+	var calls []*importCall
+	for sent, done := 0, 0; done < sent || sent < len(all) && err == nil; calls = calls[1:] {
+		for len(calls) < importCalls && sent < len(all) && err == nil {
+			page := all[sent:min(sent+importPage, len(all))]
+			calls = append(calls, sendLeases(inv, c, client, page))
+			sent += len(page)
+		}
+		err = cmp.Or(err, k.await(calls[0]))
+		done += len(calls[0].page)
+		if err == nil {
+			line.Bar(int64(done), int64(len(all)),
+				fmt.Sprintf("%d of %s", done, output.Count(uint64(len(all)), "lease")))
+		}
+	}
+	line.End()
+	if err != nil {
+		fmt.Fprintf(inv.Err, "%d of %d leases were imported before this error; you can run the command again\n",
+			k.takes, len(all))
+	}
+	return err
+}
+
+// importCall is a running call that imports a page of leases.
+type importCall struct {
+	page  []importer.Lease
+	now   int64 // the start of the call, in seconds since 1970
+	ended sync.WaitGroup
+	resp  *adminv1.ImportLeasesResponse
+	err   error
+}
+
+// sendLeases starts the import of a page.
+func sendLeases(inv *invocation.Invocation, c *cobra.Command, client adminv1.LeaseServiceClient,
+	page []importer.Lease) *importCall {
+	req := &adminv1.ImportLeasesRequest{ValidateOnly: inv.DryRun}
+	call := &importCall{page: page, now: time.Now().Unix()}
+	for i := range page {
+		req.Leases = append(req.Leases, importedLease(&page[i], call.now))
+	}
+	call.ended.Go(func() {
+		ctx, cancel := inv.Deadline(c, invocation.WaitLong)
+		defer cancel()
+		call.resp, call.err = client.ImportLeases(ctx, req)
+	})
+	return call
+}
+
+// await waits for the end of a call, and adds its results to the report.
+func (k *importJob) await(call *importCall) error {
+	call.ended.Wait()
+	for i, r := range call.resp.GetResults() {
+		l := &call.page[i]
+		if r.GetTaken() {
+			k.noteStored(l, r)
+		} else {
+			k.noteRefused(l, r, call.now)
+		}
+	}
+	return call.err
+}
+
+// placeOf returns the place of l in its file.
+func placeOf(l *importer.Lease) importer.Place {
+	return importer.Place{File: l.File, Line: l.Line, Column: 1, Element: "lease " + l.Unit()}
+}
+
+// noteStored counts a lease that the cluster has accepted, and reports it if nothing covers its address.
+func (k *importJob) noteStored(l *importer.Lease, r *adminv1.ImportedResult) {
+	k.takes++
+	k.report.Had(importer.LeaseKind, importer.Place{File: l.File, Line: l.Line}, true)
+	_, isPlanned := k.planned.SubnetOf(l.Addr)
+	isServed := !r.GetNoSubnet()
+	if k.apply {
+		isServed = isPlanned
+	}
+	if isServed {
+		return
+	}
+	k.waiting++
+	if !isPlanned && len(k.subnets) == 0 {
+		k.uncovered++
+		k.report.Say(placeOf(l), importer.Changed, "stored, but no subnet contains the address yet", "")
+	}
+}
+
+// noteRefused reports a lease that the cluster has refused at now, unless it is to be sent again.
+func (k *importJob) noteRefused(l *importer.Lease, r *adminv1.ImportedResult, now int64) {
+	isAtRisk := l.Left(now) > 0 && !l.Ended && !l.Declined && !r.GetNodeAddress()
+	todo := "see dhcpctl lease show " + r.GetAddress()
+	if r.GetReason() == storage.WhyNoSubnet {
+		if _, isPlanned := k.planned.SubnetOf(l.Addr); isPlanned && k.apply {
+			k.early = append(k.early, *l)
+			return
+		}
+		isAtRisk = isAtRisk && !k.apply // Otherwise the cluster is not about to serve the address.
+		todo = "run dhcpctl cluster upgrade finalize, and import the leases again before you add the subnet"
+	}
+	if isAtRisk {
+		k.unprotected++
+	}
+	k.report.Lose(importer.LeaseKind, placeOf(l), r.GetReason(), todo)
+}
+
+// adviseOnLeases says what the import of leases has left to do.
+func (k *importJob) adviseOnLeases(inv *invocation.Invocation) {
+	advise := func(n int, format string) {
+		if n > 0 {
+			fmt.Fprintf(inv.Err, format+"\n", output.Count(uint64(n), "lease"))
+		}
+	}
+	advise(k.elsewhere, "--subnet has left out %s")
+	advise(k.inDNS, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists their zones")
+	advise(k.waiting, "the cluster has no subnet for %s: to serve the clients, add their subnets with "+
+		"dhcpctl config apply")
+	advise(k.unprotected, "%s that clients still use could not be imported, so two clients may get one address: "+
+		"see the lines \"not imported\", and docs/operations/migrate.md#if-a-lease-is-refused")
+}
+
+// importedLease converts a lease to its API form. now is in seconds since 1970.
+func importedLease(l *importer.Lease, now int64) *adminv1.ImportedLease {
+	out := &adminv1.ImportedLease{
+		Address:            l.Unit(),
+		HardwareAddress:    config.FormatHardware(l.CHAddr),
+		Hostname:           l.Hostname,
+		Declined:           l.Declined,
+		RelayAgentInfo:     l.RelayInfo,
+		IdentifierOptional: l.OptionalID,
+		Age:                durationpb.New(time.Duration(l.Age(now)) * time.Second),
+	}
+	if key := l.Key(); key != "" {
+		out.Client = key.String()
+	}
+	if l.FileAge > 0 {
+		out.FileAge = durationpb.New(time.Duration(l.FileAge) * time.Second)
+	}
+	if !l.Endless() {
+		out.Remaining = durationpb.New(time.Duration(l.Left(now)) * time.Second)
+		out.LeaseTime = durationpb.New(time.Duration(l.Lifetime) * time.Second)
+	}
+	return out
+}
