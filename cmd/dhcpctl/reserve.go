@@ -113,7 +113,7 @@ func reservationOf(l *adminv1.Lease) (*adminv1.Reservation, error) {
 		return nil, fmt.Errorf("lease %s: only offered, and not accepted by the client yet: wait until it is bound",
 			a)
 	case l.GetSubnet() == "":
-		return nil, errors.New("lease " + a + ": its subnet is no longer configured: add the subnet first")
+		return nil, errors.New("lease " + a + ": its subnet is not configured: add the subnet first")
 	}
 	r := &adminv1.Reservation{Subnet: l.GetSubnet(), Address: a, Hostname: l.GetHostname()}
 	isSubstitute := l.GetReservationName() == "" && output.DeviceName(l) != l.GetHostname()

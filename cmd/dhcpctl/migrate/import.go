@@ -132,9 +132,9 @@ type importJob struct {
 	at time.Time
 	// imports is set if the leases go to a cluster. A rehearsal keeps their times, which match its capture.
 	imports bool
-	// subnets are the prefixes of subnetFlags, to which the import of leases is limited.
+	// subnets are the values of subnetFlags, to which the import of leases is limited.
 	subnetFlags []string
-	subnets     []netip.Prefix
+	subnets     []namedSubnet
 
 	report  importer.Report
 	made    *config.Config   // the converted configuration

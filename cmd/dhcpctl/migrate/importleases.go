@@ -3,10 +3,8 @@ package migrate
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"time"
 
@@ -15,8 +13,6 @@ import (
 
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
-	"port67/cmd/internal/cli"
-	"port67/internal/textfile"
 	"port67/ops/importer"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
@@ -32,51 +28,16 @@ type leaseCounts struct {
 	// unprotected counts the running leases that were refused, and whose addresses other clients have or can
 	// get.
 	unprotected int
-	elsewhere   int // leases outside the prefixes of --subnet
-	inDNS       int // leases for which the old server wrote a name to the DNS
+	// elsewhere counts the leases outside the prefixes of --subnet, and delegated those of them that are
+	// prefixes, if --subnet has an IPv6 prefix.
+	elsewhere, delegated int
+	inDNS                int // leases for which the old server wrote a name to the DNS
 	// early holds the leases that the cluster accepts only after it has their subnets in the converted
 	// configuration, because its feature level is too low.
 	early []importer.Lease
 }
 
-// parseSubnets reads the values of --subnet.
-func (k *importJob) parseSubnets(c *cobra.Command) error {
-	switch {
-	case len(k.subnetFlags) == 0:
-		return nil
-	case len(k.leases) == 0:
-		return cli.Usagef(c, "%s: --subnet requires --leases", c.CommandPath())
-	case k.apply:
-		return cli.Usagef(c, "%s: --subnet cannot be used with --apply, which would serve the other subnets "+
-			"without their leases: import the leases, and then apply a file that has only the moved subnets",
-			c.CommandPath())
-	}
-	for _, text := range k.subnetFlags {
-		p, err := netip.ParsePrefix(textfile.Trim(text))
-		if err != nil {
-			return cli.Usagef(c, "--subnet: %q is not a prefix: use the form 10.67.0.0/16", text)
-		}
-		if p != p.Masked() {
-			return cli.Usagef(c, "--subnet: %s has host bits set: did you mean %s", p, p.Masked())
-		}
-		k.subnets = append(k.subnets, p)
-	}
-	return nil
-}
-
-// isElsewhere reports whether --subnet excludes address a.
-func (k *importJob) isElsewhere(a netip.Addr) bool {
-	return len(k.subnets) > 0 && a.IsValid() &&
-		!slices.ContainsFunc(k.subnets, func(p netip.Prefix) bool { return p.Contains(a) })
-}
-
-// dropOtherSubnets removes the entries about leases that --subnet excludes from a report.
-func (k *importJob) dropOtherSubnets(r *importer.Report) {
-	r.Entries = slices.DeleteFunc(r.Entries, func(e importer.Entry) bool { return k.isElsewhere(e.Addr) })
-}
-
-// selectLeases returns the leases to import, and empties leases. It reports each prefix of --subnet that has
-// none, because the prefix may be mistyped.
+// selectLeases returns the leases to import, and empties leases.
 func (k *importJob) selectLeases(inv *invocation.Invocation, leases *importer.Leases) []importer.Lease {
 	all := leases.All()
 	k.inDNS = leases.InDNS
@@ -85,18 +46,7 @@ func (k *importJob) selectLeases(inv *invocation.Invocation, leases *importer.Le
 		runtime.GC()
 		debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
 	}
-	selected := slices.DeleteFunc(all, func(l importer.Lease) bool { return k.isElsewhere(l.Addr) })
-	k.elsewhere = len(all) - len(selected)
-	for _, p := range k.subnets {
-		first, _ := slices.BinarySearchFunc(selected, p.Addr(), func(l importer.Lease, a netip.Addr) int {
-			return l.Addr.Compare(a)
-		})
-		if first == len(selected) || !p.Contains(selected[first].Addr) {
-			k.report.Say(importer.Place{File: k.leases[0], Line: 1, Column: 1, Element: "--subnet " + p.String()},
-				importer.Omitted, "no lease is in this prefix", "check the prefix and the file")
-		}
-	}
-	return selected
+	return k.selectSubnets(all)
 }
 
 // importLeases sends leases to the cluster in batches of importPage, and adds the results to the report.
@@ -221,11 +171,14 @@ func (k *importJob) adviseOnLeases(inv *invocation.Invocation) {
 		}
 	}
 	advise(k.elsewhere, "--subnet has left out %s")
-	advise(k.inDNS, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists their zones")
+	advise(k.delegated, "among them are delegated prefixes (%s): if routers in these subnets use any, add the "+
+		"prefix of their pool to --subnet")
+	advise(k.inDNS, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists "+
+		"their zones")
 	advise(k.waiting, "the cluster has no subnet for %s: to serve the clients, add their subnets with "+
 		"dhcpctl config apply")
-	advise(k.unprotected, "%s that clients still use could not be imported, so two clients may get one address: "+
-		"see the lines \"not imported\", and docs/operations/migrate.md#if-a-lease-is-refused")
+	advise(k.unprotected, "the cluster has refused %s still in use, so two clients may get one address: see "+
+		"the report, and docs/operations/migrate.md#if-a-lease-is-refused")
 }
 
 // importedLease converts a lease to its API form. now is in seconds since 1970.

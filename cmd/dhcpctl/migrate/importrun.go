@@ -45,8 +45,8 @@ func importCommand(inv *invocation.Invocation, k *importJob, c *cobra.Command) *
 	f := c.Flags()
 	f.StringArrayVar(&k.leases, "leases", nil, "import the leases of "+k.server+" from this file; "+
 		"for a failover pair give the flag twice, with the file of each server")
-	f.StringSliceVar(&k.subnetFlags, "subnet", nil, "import only the leases in this prefix, such as "+
-		"10.67.0.0/16; may be repeated")
+	f.StringSliceVar(&k.subnetFlags, "subnet", nil, "import only the leases in this subnet or prefix; "+
+		"may be repeated")
 	f.StringVar(&k.out, "out", "", "write the configuration to this new file")
 	f.BoolVar(&k.apply, "apply", false, "apply the configuration to the cluster")
 	f.BoolVar(&k.strict, "strict", false,
@@ -73,7 +73,7 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 			return cli.Usagef(c, "%s: --%s requires FILE", c.CommandPath(), flag)
 		}
 	}
-	if err := k.parseSubnets(c); err != nil {
+	if err := k.resolveSubnets(inv, c); err != nil {
 		return err
 	}
 	if inv.OwnsProcess {

@@ -35,7 +35,7 @@ func TestImportLeases(t *testing.T) {
 	}}
 	req.ValidateOnly = true
 	resp, err := client.ImportLeases(admintest.Deadline(t), req)
-	if err != nil || !resp.GetResults()[0].GetTaken() || resp.GetResults()[2].GetTaken() {
+	if err != nil || !resp.GetResults()[0].GetTaken() || resp.GetResults()[1].GetTaken() {
 		t.Errorf("validate only: %v, %v", resp, err)
 	}
 	for range 2 { // Repeating the import changes nothing.
@@ -49,7 +49,7 @@ func TestImportLeases(t *testing.T) {
 		want := []*adminv1.ImportedResult{
 			{Address: "10.67.1.50", Taken: true},
 			{Address: "10.67.1.5", Reason: "booked for, or offered to, hw:1:02:67:00:00:00:05"},
-			{Address: "10.99.1.5", Reason: "no subnet is configured for the address"},
+			{Address: "10.99.1.5", Taken: true, NoSubnet: true},
 			{Address: "10.67.1.51", Taken: true},
 			{Address: "10.67.1.52", Taken: true},
 		}
@@ -76,6 +76,7 @@ func TestImportLeases_Refused(t *testing.T) {
 		"no client":   imported("10.67.1.50", ""),
 		"bad client":  imported("10.67.1.50", "printer"),
 		"no hardware": {Address: "10.67.1.50", Client: "id:01aa", HardwareAddress: "x"},
+		"no card":     {Address: "10.67.1.50", Client: "id:01aa", IdentifierOptional: true},
 	} {
 		_, err := client.ImportLeases(admintest.Deadline(t), &adminv1.ImportLeasesRequest{Leases: []*adminv1.ImportedLease{l}})
 		admintest.WantCode(t, err, codes.InvalidArgument)
@@ -91,7 +92,7 @@ func TestImportLeases_Refused(t *testing.T) {
 	admintest.WantCode(t, err, codes.DeadlineExceeded)
 	bare := adminv1.NewLeaseServiceClient(admintest.Connect(t, admintest.New(t)))
 	resp, err := bare.ImportLeases(admintest.Deadline(t), &adminv1.ImportLeasesRequest{Leases: many[:1], ValidateOnly: true})
-	if err != nil || resp.GetResults()[0].GetTaken() {
+	if err != nil || !resp.GetResults()[0].GetTaken() || !resp.GetResults()[0].GetNoSubnet() {
 		t.Errorf("without a configuration: %v, %v", resp, err)
 	}
 }
