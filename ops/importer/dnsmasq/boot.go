@@ -3,6 +3,7 @@ package dnsmasq
 import (
 	"net/netip"
 	"slices"
+	"strings"
 
 	"port67/ops/importer"
 )
@@ -25,7 +26,9 @@ var bootKeys = []string{"boot-file-name", "server-hostname", "next-server"}
 func (t *translator) dhcpBoot(l *line) {
 	o := &opt{line: *l, code: bootSlot}
 	when, rest := conditionOf(words(l.value))
-	o.when, o.boot = when, append(rest, "", "", "")[:3]
+	rest = append(rest, "", "")
+	o.when = when
+	o.boot = []string{rest[0], rest[1], strings.TrimRight(strings.Join(rest[2:], ","), ",")} // As in dnsmasq.
 	if o.boot[0] != "" {
 		t.Had(importer.BootFile, l.Place, false)
 	}

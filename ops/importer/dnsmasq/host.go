@@ -30,6 +30,7 @@ type host struct {
 	id4   []byte
 
 	idIsText bool
+	anyID    bool // id:*, with which dnsmasq ignores the identifiers that the host sends
 	only6    bool // the host applies only to DHCPv6 clients
 }
 
@@ -44,6 +45,7 @@ func (t *translator) host(l *line) {
 		a, _ := netip.ParseAddr(bare(w))
 		return a.Is4()
 	})
+	has := make(kinds)
 	for _, w := range list {
 		switch {
 		case strings.HasPrefix(w, "["):
@@ -51,9 +53,10 @@ func (t *translator) host(l *line) {
 		case !hasAddress && importer.ResemblesAddress(bare(w)):
 			h.mistyped = bare(w)
 		default:
-			h.word(w)
+			h.word(w, has)
 		}
 	}
+	t.reportRepeated(l, has)
 	if slices.Contains(h.set, ignoredTag) && !t.ignoresHosts {
 		t.ignoresHosts = true
 		t.denied = append(t.denied, ignoreRule{h.Place, condition{ignoredTag}})
@@ -62,20 +65,22 @@ func (t *translator) host(l *line) {
 }
 
 // word reads one field of a host. The fields can be in any order.
-func (h *host) word(w string) {
+func (h *host) word(w string, has kinds) {
 	plain := bare(w)
 	switch lower := strings.ToLower(w); {
 	case plain == "":
 	case strings.HasPrefix(lower, "id:"):
 		rest := w[3:]
 		if rest == "*" {
-			return // The host is matched only by its hardware address, as it is here.
+			h.anyID = true
+			return
 		}
 		octets, isHex := colonHex(rest)
 		if !isHex {
 			octets, h.idIsText = []byte(bare(rest)), true
 		}
 		h.id = octets
+		has["identifier"]++
 	case strings.HasPrefix(w, "set:"), strings.HasPrefix(w, "net:"):
 		h.set = append(h.set, plain[4:])
 	case w == "tag:dhcpv6":
@@ -89,10 +94,13 @@ func (h *host) word(w string) {
 	default:
 		if a, err := netip.ParseAddr(plain); err == nil {
 			h.address = a
+			has["address"]++
 		} else if seconds, ok := spanOf(plain); ok {
 			h.seconds = max(seconds, leastSeconds)
+			has["lease time"]++
 		} else {
 			h.name, _, _ = strings.Cut(plain, ".") // dnsmasq sends the last name, without its domain.
+			has["name"]++
 		}
 	}
 }
@@ -196,6 +204,10 @@ func (t *translator) placeHosts() {
 	taken := make(map[string]bool)
 	for _, h := range slices.Backward(t.hosts) {
 		in := t.subnetOf(h.address)
+		if h.anyID && h.roams() && !t.byMAC { // A reserved address belongs to the hardware address anyway.
+			t.Say(h.Place, importer.Changed, "id:* was ignored, so the device gets a lease for each identifier that "+
+				"it sends", "set identity: {match: mac} in its subnet, or reserve an address")
+		}
 		switch {
 		case h.mistyped != "" && !h.address.IsValid():
 			t.Lose(importer.Reservation, h.Place, h.mistyped+" is not an IPv4 address", "correct the address")

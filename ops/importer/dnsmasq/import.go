@@ -1,6 +1,7 @@
 package dnsmasq
 
 import (
+	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -255,6 +256,8 @@ func (t *translator) setting(l *line) {
 		t.byMAC = true
 	case "no-ping":
 		t.out.Set("ping-check", importer.NewTruth(l.Place, false))
+	case "dhcp-no-override":
+		t.out.Set("option-overload", importer.NewTruth(l.Place, false))
 	case "domain":
 		taken = false
 		t.domainName(l)
@@ -285,9 +288,7 @@ func (t *translator) setting(l *line) {
 		taken = false
 		t.untranslated(l)
 	}
-	if taken && l.key != "port" && l.value != "" {
-		t.surplus(l, "remove the value, or remove the line to turn the setting off")
-	} else if taken {
+	if taken {
 		t.Say(l.Place, importer.Imported, "", "")
 	}
 }
@@ -297,6 +298,33 @@ func (t *translator) surplus(l *line, todo string) {
 	at := l.Place
 	at.Element += ": " + importer.MarkSurplus
 	t.Say(at, importer.Omitted, "dnsmasq refuses the line", todo)
+}
+
+// kinds counts the fields of a line by kind, for the kinds that a line can have only once.
+type kinds map[string]int
+
+// repeated returns a kind that occurs more than once, or "".
+func (k kinds) repeated() string {
+	for _, kind := range slices.Sorted(maps.Keys(k)) {
+		if k[kind] > 1 {
+			return kind
+		}
+	}
+	return ""
+}
+
+// refuseRepeated reports a line that dnsmasq refuses because it repeats a kind of field.
+func (t *translator) refuseRepeated(l *line, k kinds) {
+	if kind := k.repeated(); kind != "" {
+		t.surplus(l, "write only one "+kind)
+	}
+}
+
+// reportRepeated reports a line that dnsmasq accepts although it repeats a kind of field.
+func (t *translator) reportRepeated(l *line, k kinds) {
+	if kind := k.repeated(); kind != "" {
+		t.Say(l.Place, importer.Changed, "the line has more than one "+kind+", and only the last applies", "")
+	}
 }
 
 // untranslated reports a setting that has no translation.
@@ -318,6 +346,9 @@ func (t *translator) domainName(l *line) {
 		t.Lose(importer.Option, l.Place, "a domain that comes from resolv.conf cannot be converted",
 			"set the option domain-name")
 	case len(list) > 1:
+		if len(list) > 2 && strings.Contains(list[1], "/") && !slices.Equal(list[2:], []string{"local"}) {
+			t.surplus(l, "write one domain line for each network")
+		}
 		t.domains = append(t.domains, l)
 	default:
 		t.domain = bare(list[0])

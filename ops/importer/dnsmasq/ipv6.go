@@ -22,7 +22,7 @@ func address6(s string) (netip.Addr, bool) {
 }
 
 // range6 reads an IPv6 range after its tags: the first and last address, modes, prefix length, lease time.
-func (t *translator) range6(s *span, list []string) {
+func (t *translator) range6(s *span, list []string, has kinds) {
 	first, ok := address6(list[0])
 	s.first, s.last, s.seconds = first, first, usualSeconds6
 	bits, serves, advertises, constructed := 64, false, false, false
@@ -32,6 +32,7 @@ func (t *translator) range6(s *span, list []string) {
 		switch {
 		case isAddress:
 			s.last, serves = last, true
+			has["last address"]++
 		case w == "static", w == "ra-stateless":
 			s.static, serves, advertises = true, true, advertises || w != "static"
 		case w == "slaac", w == "off-link", strings.HasPrefix(w, "ra-"):
@@ -42,10 +43,12 @@ func (t *translator) range6(s *span, list []string) {
 			t.Lose(importer.Range, s.Place,
 				"the range is deprecated, so its clients get addresses of other ranges", "")
 			return
-		case isTime && number <= 128 && strconv.Itoa(int(number)) == w:
+		case isTime && number <= 128 && strconv.Itoa(int(number)) == w && has["prefix length"] == 0:
 			bits = int(number)
+			has["prefix length"]++
 		case isTime:
 			s.seconds = max(number, leastSeconds)
+			has["lease time"]++
 		default:
 			ok = false
 		}

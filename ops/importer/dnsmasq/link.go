@@ -78,6 +78,9 @@ func (t *translator) findLinks() {
 	}
 	for _, l := range t.shares {
 		list := append(words(bare(l.value)), "")
+		if len(list) > 3 {
+			t.surplus(l, "write one line for each further network")
+		}
 		from := first[list[0]]
 		if a, err := netip.ParseAddr(list[0]); err == nil {
 			from = t.subnetOf(a)

@@ -97,6 +97,9 @@ func (t *translator) read(name string, src []byte, key string, depth int) error 
 			own.key, own.value = strings.TrimSpace(k), strings.TrimSpace(v)
 		}
 		own.Element = own.key
+		if own.value != "" && isFlag(own.key) {
+			t.surplus(&own, "remove the value, or remove the line to turn the setting off")
+		}
 		if err := t.include(&own, depth); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"port67/ops/importer"
+	"port67/storage/config"
 )
 
 // span is a dhcp-range.
@@ -39,21 +40,24 @@ type subnet struct {
 func (t *translator) dhcpRange(l *line) {
 	s := &span{Place: l.Place, seconds: usualSeconds}
 	list := words(bare(l.value))
+	has := make(kinds)
+	defer t.refuseRepeated(l, has)
 	for len(list) > 1 {
 		if _, err := netip.ParseAddr(list[0]); err == nil || strings.HasPrefix(list[0], "::") {
 			break
 		}
-		if tag, ok := strings.CutPrefix(list[0], "tag:"); ok {
+		if tag, ok := prefixed(list[0]); ok && !strings.HasPrefix(list[0], "set:") {
 			s.only = append(s.only, tag)
 		} else {
-			s.set = strings.TrimPrefix(strings.TrimPrefix(list[0], "set:"), "net:")
+			s.set = strings.TrimPrefix(list[0], "set:")
+			has["set: tag"]++
 		}
 		list = list[1:]
 	}
 	first, err := netip.ParseAddr(list[0])
 	switch {
 	case err == nil && first.Is6(), strings.HasPrefix(list[0], "::"):
-		t.range6(s, list)
+		t.range6(s, list, has)
 		return
 	case err != nil || len(list) < 2:
 		t.Lose(importer.Range, l.Place, "this is not a range of addresses", "correct the line")
@@ -75,30 +79,45 @@ func (t *translator) dhcpRange(l *line) {
 			s.first, s.last = s.last, s.first
 		}
 	}
-	var mask netip.Addr
-	for _, w := range rest {
-		if a, err := netip.ParseAddr(w); err == nil && !mask.IsValid() {
-			mask = a
-		} else if seconds, ok := spanOf(w); ok {
-			s.seconds = max(seconds, leastSeconds)
-		} else if err != nil {
-			t.Say(l.Place, importer.Omitted, w+" is neither a mask nor a lease time", "correct the value")
-		}
-	}
 	if s.set != "" {
 		t.rangeTags[s.set] = true
 	}
-	t.place(s, mask)
+	t.place(s, t.rangeFields(s, rest, has))
+}
+
+// rangeFields reads the mask, the broadcast address and the lease time of a range. It returns the prefix,
+// which is invalid if there is no mask.
+func (t *translator) rangeFields(s *span, fields []string, has kinds) (prefix netip.Prefix) {
+	for _, w := range fields {
+		a, _ := netip.ParseAddr(w)
+		seconds, isTime := spanOf(w)
+		switch {
+		case isTime:
+			s.seconds = max(seconds, leastSeconds)
+			has["lease time"]++
+		case !a.Is4():
+			t.Say(s.Place, importer.Omitted, w+" is neither a mask nor a lease time", "correct the value")
+		case prefix.IsValid():
+			has["broadcast address"]++
+			if a != config.LastAddr(prefix) && !a.IsUnspecified() {
+				t.Say(s.Place, importer.Omitted, "the broadcast address "+w+" is not that of "+prefix.String(),
+					"set the option broadcast-address")
+			}
+		default:
+			mask := binary.BigEndian.Uint32(a.AsSlice())
+			prefix = netip.PrefixFrom(s.first, bits.LeadingZeros32(^mask)).Masked()
+			if bits.OnesCount32(mask) != prefix.Bits() {
+				t.Say(s.Place, importer.Omitted, w+" is not the mask of a prefix, so "+prefix.String()+" was assumed",
+					"correct the value")
+			}
+		}
+	}
+	return prefix
 }
 
 // place adds a range to its subnet. Without a mask, dnsmasq uses the mask of the interface, which is not in
 // the file.
-func (t *translator) place(s *span, mask netip.Addr) {
-	var prefix netip.Prefix
-	if mask.IsValid() && mask.Is4() {
-		ones := bits.LeadingZeros32(^binary.BigEndian.Uint32(mask.AsSlice()))
-		prefix = netip.PrefixFrom(s.first, ones).Masked()
-	}
+func (t *translator) place(s *span, prefix netip.Prefix) {
 	known := t.byPrefix[prefix]
 	if k := t.subnetOf(s.first); !prefix.IsValid() && k != nil && k.prefix.Contains(s.last) {
 		known = k

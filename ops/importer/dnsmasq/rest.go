@@ -21,11 +21,19 @@ const (
 	unknown = "the importer does not know this setting"
 )
 
+// flags holds the settings that accept no value, except those that are never imported.
+const flags = " bind-dynamic bind-interfaces dhcp-authoritative dhcp-ignore-clid dhcp-no-override " +
+	"dhcp-sequential-ip keep-in-foreground leasefile-ro log-debug log-dhcp no-daemon no-ping quiet-dhcp " +
+	"quiet-dhcp6 quiet-ra quiet-tftp read-ethers script-arp script-on-renewal tftp-lowercase " +
+	"tftp-no-blocksize tftp-no-fail tftp-single-port "
+
+func isFlag(key string) bool { return strings.Contains(flags, " "+key+" ") }
+
 // reasons holds the settings that can change an answer.
 var reasons = []reason{
 	{
 		settings: "bind-dynamic bind-interfaces log-dhcp quiet-dhcp log-async log-debug keep-in-foreground " +
-			"no-daemon dhcp-no-override dhcp-scriptuser script-arp script-on-renewal " +
+			"no-daemon dhcp-scriptuser script-arp script-on-renewal " +
 			"quiet-ra quiet-dhcp6",
 		verdict: importer.Imported,
 	},

@@ -90,6 +90,8 @@ type opt struct {
 func (t *translator) optionOf(l *line, match bool) (opt, error) {
 	o := opt{line: *l, force: l.key == "dhcp-option-force"}
 	list := strings.Split(l.value, ",")
+	const encapsulation = "of vendor:, encap: and vi-encap:"
+	has := make(kinds)
 	for i, w := range list {
 		w = strings.TrimSpace(w)
 		number, err := strconv.ParseUint(w, 10, 8)
@@ -106,18 +108,21 @@ func (t *translator) optionOf(l *line, match bool) (opt, error) {
 			return o, errors.New("this is a DHCPv6 option")
 		case strings.HasPrefix(w, "vendor:"):
 			o.vendor, o.inside = bare(w[7:]), 43
+			has[encapsulation]++
 			continue
 		case strings.HasPrefix(w, "encap:"):
 			o.inside, err = strconv.Atoi(w[6:])
 			if err != nil || o.inside < 1 || o.inside > 254 {
 				return o, fmt.Errorf("%s is not a valid option code", w)
 			}
+			has[encapsulation]++
 			continue
 		case strings.HasPrefix(w, "vi-encap:"):
 			maker, err := strconv.ParseUint(w[9:], 10, 32)
 			if o.inside, o.maker = 125, uint32(maker); err != nil || match {
 				return o, fmt.Errorf("%s cannot be converted", w)
 			}
+			has[encapsulation]++
 			continue
 		default:
 			tag, ok := prefixed(w)
@@ -130,6 +135,7 @@ func (t *translator) optionOf(l *line, match bool) (opt, error) {
 			continue
 		}
 		o.code = known.code
+		t.reportRepeated(l, has)
 		return o, o.read(strings.Join(list[i+1:], ","), known, match)
 	}
 	return o, errors.New("the line names no option")

@@ -437,6 +437,7 @@ var truths = map[string]func(*settings) **bool{
 	"always-broadcast":     func(s *settings) **bool { return &s.AlwaysBroadcast },
 	"dynamic-bootp":        func(s *settings) **bool { return &s.BOOTP.Dynamic },
 	"always-reply-rfc1048": func(s *settings) **bool { return &s.BOOTP.AlwaysOptions },
+	"option-overload":      func(s *settings) **bool { return &s.OptionOverload },
 	"ping-check":           func(s *settings) **bool { return &s.Probe.ICMP },
 	"one-lease-per-client": func(s *settings) **bool { return &s.Identity.OneLease },
 }
@@ -468,7 +469,7 @@ func (t *translator) extraSettings(obj *node, s *settings) {
 // truthPaths maps the keys of truths to the keys under which Validate reports their problems.
 var truthPaths = map[string]string{
 	"always-broadcast": "always-broadcast", "dynamic-bootp": "bootp", "always-reply-rfc1048": "bootp",
-	"ping-check": "probe", "one-lease-per-client": "identity",
+	"ping-check": "probe", "one-lease-per-client": "identity", "option-overload": "option-overload",
 }
 
 // alwaysSent records an option that another server always sends at a level, whichever level sets its value.
