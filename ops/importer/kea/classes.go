@@ -243,6 +243,7 @@ func (t *translator) mergeHAClass(n *node, s *expression.Translator, name, test 
 	for _, k := range t.draft.classes {
 		if t.classes.scoped[k.kea] && k.test == test && len(k.at.members) == 2 {
 			t.classes.ours[name] = k.name
+			n.whole = true
 			t.changed(n, "merged with the class "+k.name+", which differs only in its high-availability scope", "")
 			return true
 		}

@@ -57,7 +57,7 @@ func (t *translator) updatesOf(n *node) {
 	for _, m := range n.members {
 		switch m.key {
 		case "forward-ddns", "reverse-ddns":
-			for _, z := range t.objects(m.value, "ddns-domains") {
+			for _, z := range t.objects(n.get(m.key), "ddns-domains") {
 				t.zone(z)
 			}
 		case "tsig-keys":
@@ -208,6 +208,15 @@ func (t *translator) unaskedNames(subnet *node, s *settings) {
 	if mode != nil && (mode.text == "always" || mode.text == "when-not-present") {
 		s.always(id6(importer.OptionClientFQDN6))
 	}
+}
+
+// turnsOff reports whether n is a switch for DNS updates that is off, but on at the level around it.
+func (t *translator) turnsOff(key string, n *node) bool {
+	if key != "ddns-send-updates" && key != "ddns-use-conflict-resolution" || len(t.draft.zones) == 0 {
+		return false
+	}
+	outer := inherited(n.parent.parent, key)
+	return outer == nil || outer.yes
 }
 
 // inherited returns the member key of n or of the nearest level around n, or nil if no level has it.

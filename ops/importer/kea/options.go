@@ -304,6 +304,7 @@ func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 	}
 	always, _ := t.bool(n, "always-send")
 	never, _ := t.bool(n, "never-send")
+	n.ask("data", "csv-format") // With never-send, they are not needed.
 	if len(d.classes) > 0 && never != nil && *never {
 		t.omit(n, "never-send cannot be restricted to classes here",
 			"set never-send in the class")
@@ -449,31 +450,37 @@ func (t *translator) whichOption(n *node) (optionEntry, bool) {
 	word := name
 	if codeAt != nil {
 		word = strconv.Itoa(int(*code))
-	} else if name == cableLabsSpace {
+	}
+	var err error
+	if d.code, d.form, err = t.standardOption(word); err != nil {
+		t.omit(n, err.Error(), "")
+		return d, false
+	}
+	if name != "" && codeAt != nil && d.form.fields != nil {
+		if named, _, _ := t.standardOption(name); named != d.code {
+			t.changed(nameAt, fmt.Sprintf("this is not the name of option %d, so only the code was used", d.code), "")
+		}
+	}
+	return d, true
+}
+
+// standardOption looks up a top-level option by its name or code. The form is empty for an unknown code.
+func (t *translator) standardOption(word string) (code uint32, form optionForm, err error) {
+	if word == cableLabsSpace {
 		word = "122" // Kea has the same name for the option and its space.
 	}
 	if t.ipv6 {
 		def, err := option6.Find(word)
-		if err != nil {
-			t.omit(n, err.Error(), "")
-			return d, false
-		}
-		d.code = uint32(def.Code)
 		if def.Name != "" {
-			d.form = standardForm6(def)
+			form = standardForm6(def)
 		}
-		return d, true
+		return uint32(def.Code), form, err
 	}
 	def, err := t.definitions.Find(word)
-	if err != nil {
-		t.omit(n, err.Error(), "")
-		return d, false
-	}
-	d.code = uint32(def.Code)
 	if def.Name != "" {
-		d.form = standardForm(def)
+		form = standardForm(def)
 	}
-	return d, true
+	return uint32(def.Code), form, err
 }
 
 // standardSub looks up an enterprise sub-option in the registry, by name or code.

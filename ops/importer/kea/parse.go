@@ -53,6 +53,8 @@ type node struct {
 	parent       *node
 	element      string // for example subnet4[0].pools[1].pool
 	told         bool   // the report covers the node and all its descendants
+	asked        bool   // get has returned the node
+	whole        bool   // the remark about the node also covers the members that get has not returned
 	// Remarks about the node with an index below revoked are withdrawn. Those below untaken are withdrawn if
 	// their verdict is Imported.
 	revoked, untaken int
@@ -71,10 +73,18 @@ func (n *node) get(key string) *node {
 	}
 	for i := range n.members {
 		if n.members[i].key == key {
+			n.members[i].value.asked = true
 			return n.members[i].value
 		}
 	}
 	return nil
+}
+
+// ask marks members as read, so that the report does not list them as unknown.
+func (n *node) ask(keys ...string) {
+	for _, key := range keys {
+		n.get(key)
+	}
 }
 
 // empty reports whether n is unset. Kea writes unset values as "", 0, false, or an empty list or object.

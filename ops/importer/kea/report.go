@@ -26,6 +26,7 @@ func (t *translator) tell(n *node, w keywordResult) {
 		return
 	}
 	n.told = true
+	n.whole = n.whole || w.verdict == importer.Imported && w.why != "" // The node is not needed.
 	t.remarks = append(t.remarks, remark{at: n, element: n.element, keywordResult: w})
 }
 
@@ -106,9 +107,12 @@ func (t *translator) keepComment(n *node, line string) {
 func (t *translator) reportRest(n *node) {
 	switch {
 	case n.told:
+		t.reportUnread(n)
 	case n.form == isObject && len(n.members) > 0:
 		for _, m := range n.members {
-			if !m.value.told {
+			if m.value.told {
+				t.reportUnread(m.value)
+			} else {
 				t.unknown(m.key, m.value)
 			}
 		}
@@ -121,6 +125,31 @@ func (t *translator) reportRest(n *node) {
 	default:
 		t.omit(n, "the importer does not know this setting",
 			"look it up in Kea's manual, and check whether you need it")
+	}
+}
+
+// reportUnread reports the members that the translation of an object has not read, although the object has a
+// remark. An object of which no member was read has been judged as a whole.
+func (t *translator) reportUnread(n *node) {
+	if n.whole || t.classesFirst {
+		return
+	}
+	for _, i := range n.items {
+		t.reportUnread(i)
+	}
+	if !slices.ContainsFunc(n.members, func(m member) bool { return m.value.asked }) {
+		return
+	}
+	for _, m := range n.members {
+		switch {
+		case m.value.empty(), m.key == "user-context" && m.value.asked:
+		case m.value.asked || m.value.told:
+			t.reportUnread(m.value)
+		case keywords[m.key].todo == inYAML: // A comment is no reason to fail a strict import.
+			t.changed(m.value, keywords[m.key].why, inYAML)
+		default:
+			t.unknown(m.key, m.value)
+		}
 	}
 }
 
@@ -139,10 +168,11 @@ func (t *translator) unknown(key string, n *node) {
 		}
 		why.concern = importer.ForOthers
 	}
+	n.whole = known
 	switch {
 	case !known:
 		t.reportRest(n)
-	case n.empty():
+	case n.empty() && !t.turnsOff(key, n):
 		t.taken(n)
 	case key == "user-context" && slices.ContainsFunc(n.members, func(m member) bool { return m.value.told }):
 		for _, m := range n.members {
@@ -375,6 +405,7 @@ var keywords = map[string]keywordResult{
 		"clients (RFC 6422)", "set the other options in options6 of the subnet"),
 	"data-directory":   needless("each node has its own data folder"),
 	"pool-id":          needless("pools are identified by their range"),
+	"ignore-iaid":      altered("a client gets a lease for each IAID that it sends", ""),
 	"4o6-interface":    left(by4o6, ""),
 	"4o6-interface-id": left(by4o6, ""),
 	"4o6-subnet":       left(by4o6, ""),

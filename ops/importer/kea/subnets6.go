@@ -204,6 +204,7 @@ func (t *translator) serverID(obj *node) {
 			"use, and stores it in "+ServerDUIDFile+": "+todo, ""))
 		return
 	}
+	n.whole = true
 	word, _ := t.text(n, "type")
 	text, _ := t.text(n, "identifier")
 	identifier, err := parseOctets(text)

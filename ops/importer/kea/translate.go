@@ -211,6 +211,7 @@ func (t *translator) database(n *node) {
 	if n == nil {
 		return
 	}
+	n.whole = true
 	kind, _ := t.text(n, "type")
 	file, _ := t.text(n, "name")
 	version := "4"
@@ -312,6 +313,7 @@ func (t *translator) hooks(obj *node) {
 		}
 		t.tell(n, w)
 		if list := n.get("parameters").get("high-availability"); list != nil {
+			list.whole = true
 			t.peers(list)
 		}
 	}
