@@ -124,13 +124,17 @@ func (t *translator) zone(k *statement) (z *importer.Value, reverse bool) {
 		case "key":
 			z.Set("key-name", importer.NewText(s.Place, s.word(1).text))
 		case "primary", "primary6", "secondary", "secondary6":
-			address := s.word(1).text
-			if found, err := t.addresses(address); err == nil {
-				address = found[0].String()
+			for _, w := range slices.DeleteFunc(slices.Clone(s.words[1:]), func(w word) bool { return w.is(",") }) {
+				address := w.text
+				if found, err := t.addresses(address); err == nil {
+					address = found[0].String()
+				}
+				server := &importer.Value{Place: s.Place, Form: importer.Object}
+				server.Set("ip-address", importer.NewText(s.Place, address))
+				z.Add("dns-servers", server)
 			}
-			server := &importer.Value{Place: s.Place, Form: importer.Object}
-			server.Set("ip-address", importer.NewText(s.Place, address))
-			z.Add("dns-servers", server)
+		default:
+			t.setAside(s, "a zone can contain only its servers and its key", "move the statement out of the zone")
 		}
 	}
 	name = strings.ToLower(strings.TrimSuffix(name, "."))
@@ -199,6 +203,11 @@ func (t *translator) update(k *statement, obj *importer.Value, wide bool) bool {
 			return true
 		}
 		obj.Set("ddns-send-updates", importer.NewTruth(k.Place, k.on()))
+	case "do-forward-updates", "do-reverse-updates":
+		if k.on() || t.out.Get("DhcpDdns").Get(strings.Split(k.key(), "-")[1]+"-ddns") == nil {
+			return false
+		}
+		t.setAside(k, "the leader writes to every zone in ddns-zones", "remove the zones that must stay unchanged")
 	case "ddns-ttl":
 		ttl, err := t.number(k.value(), 32)
 		if err != nil || obj != t.out {

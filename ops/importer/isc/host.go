@@ -335,8 +335,10 @@ func namesOutsideHosts(list []*statement) bool {
 // hostname returns the host name that a statement sets, or "" if the value is not a valid host name.
 func hostname(k *statement) string {
 	octets, err := constant(k.value())
-	name := string(octets)
-	if err != nil && len(k.value()) == 1 && !slices.Contains(k.words, word{text: "="}) {
+	name := ""
+	if err == nil {
+		name = string(octets)
+	} else if len(k.value()) == 1 && !slices.Contains(k.words, word{text: "="}) {
 		name = k.value()[0].text // dhcpd needs no quotes around a single word.
 	}
 	if strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789-._") != "" {

@@ -40,6 +40,8 @@ func lost(why, todo string) keywordResult {
 
 func needless(why string) keywordResult { return keywordResult{verdict: importer.Imported, why: why} }
 
+func altered(why string) keywordResult { return keywordResult{verdict: importer.Changed, why: why} }
+
 // aside returns w for a keyword that changes no answer.
 func (w keywordResult) aside() keywordResult {
 	w.concern = importer.ForOthers
@@ -87,12 +89,10 @@ var keywords = map[string]keywordResult{
 	"dhcpv6-lease-file-name": needless("each node stores the leases in its data folder"),
 	"dhcpv6-pid-file-name":   needless("systemd tracks the process"),
 	"dhcpv6-set-tee-times":   needless("T1 and T2 are always sent"),
-	"limit-addrs-per-ia":     needless("a client gets one address per interface"),
-	"limit-prefs-per-ia":     needless("a router gets one prefix per request"),
-	"prefix-length-mode": keywordResult{
-		verdict: importer.Changed,
-		why:     "a router that requests another prefix length gets the closest available length",
-	},
+	"limit-addrs-per-ia":     altered("a client gets one address per interface"),
+	"limit-prefs-per-ia":     altered("a router gets one prefix per request"),
+	"prefix-length-mode": altered(
+		"a router that requests another prefix length gets the closest available length"),
 	"use-eui-64": lost("addresses are not derived from the client's hardware address",
 		"let hosts generate their own addresses: clear the M flag in router advertisements"),
 	"release-on-roam": needless("a client that moves gets an address on its new link"),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 	"strconv"
 
 	"port67/ops/importer"
@@ -40,6 +41,10 @@ func (t *translator) subnet(k *statement, s *scope) {
 	if !prefix.IsValid() {
 		t.Lose(importer.Subnet, k.Place, wrong, todo)
 		return
+	}
+	text, _, _ := strings.Cut(k.word(1).text, "/")
+	if a, err := netip.ParseAddr(text); err == nil && a != prefix.Addr() {
+		t.Say(k.Place, importer.Changed, "the address has host bits set, so it was changed to "+prefix.String(), "")
 	}
 	s.subnet = &subnet{scope: s, prefix: prefix}
 	t.subnets = append(t.subnets, s.subnet)
