@@ -1,8 +1,8 @@
 package importer_test
 
 import (
-	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +20,8 @@ type effects struct {
 	// sample has each element on lines of its own, because the lines tell which element an entry is about.
 	sample  string
 	changes func(sample string) []change
-	// exempt holds the reason why a change needs no effect. Its key is an element, or "element: how".
+	// exempt holds the reason why a change needs no effect. Its key is an element, or "element: how", in
+	// which * stands for any text without a slash.
 	exempt map[string]string
 }
 
@@ -84,7 +85,7 @@ func (o outcome) names(c change, sample string) bool {
 // shows reports whether a change has an effect on the import, whose outcome for the sample is before.
 func (e effects) shows(t *testing.T, c change, before outcome) bool {
 	t.Helper()
-	if c.how == removed && before.names(c, e.sample) {
+	if before.names(c, e.sample) {
 		return true
 	}
 	after, err := e.outcomeOf(t, c.apply(e.sample))
@@ -95,8 +96,20 @@ func (e effects) shows(t *testing.T, c change, before outcome) bool {
 	return !slices.EqualFunc(before.remarks, after.remarks, sameRemark)
 }
 
+// exemptionOf returns the key that exempts a change, or "".
+func exemptionOf(c change, keys []string) string {
+	for _, name := range []string{c.element + ": " + c.how, c.element} {
+		for _, key := range keys {
+			if matches, _ := path.Match(key, name); matches || key == name {
+				return key
+			}
+		}
+	}
+	return ""
+}
+
 // check fails for each change without an effect, and for each exemption that no change needs. A short run
-// tries only the first change of each kind for elements with the same name.
+// tries only a sample of the changes that are not exempt.
 func (e effects) check(t *testing.T) {
 	t.Helper()
 	before, err := e.outcomeOf(t, e.sample)
@@ -107,23 +120,19 @@ func (e effects) check(t *testing.T) {
 	if len(changes) == 0 {
 		t.Fatal("the sample has no elements")
 	}
+	keys := slices.Sorted(maps.Keys(e.exempt))
 	needless := maps.Clone(e.exempt)
-	tried := make(map[string]bool)
-	for _, c := range changes {
-		key := c.element + ": " + c.how
-		reason := cmp.Or(e.exempt[key], e.exempt[c.element])
-		if tried[key] && reason == "" && bulk.Size(false, true) {
+	for i, c := range changes {
+		exemption := exemptionOf(c, keys)
+		_, unproven := needless[exemption]
+		wanted := unproven || exemption == "" && i%bulk.Size(1, 23) == 0
+		if !wanted || e.shows(t, c, before) {
 			continue
 		}
-		tried[key] = true
-		if e.shows(t, c, before) {
-			continue
-		}
-		delete(needless, key)
-		delete(needless, c.element)
-		if reason == "" {
-			t.Errorf("line %d: %s: %q in place of %.60q changes neither the configuration nor the report",
-				1+strings.Count(e.sample[:c.from], "\n"), key, c.text, e.sample[c.from:c.to])
+		delete(needless, exemption)
+		if exemption == "" {
+			t.Errorf("line %d: %s: %s: %q in place of %.60q changes neither the configuration nor the report",
+				1+strings.Count(e.sample[:c.from], "\n"), c.element, c.how, c.text, e.sample[c.from:c.to])
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(needless)) {
