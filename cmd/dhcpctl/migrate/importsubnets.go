@@ -52,7 +52,7 @@ func resolveSubnet(inv *invocation.Invocation, c *cobra.Command, text string) (n
 	}
 	resp, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient, adminv1.SubnetServiceClient.GetSubnet,
 		&adminv1.GetSubnetRequest{Prefix: text})
-	if code := status.Code(err); p.IsValid() && (code == codes.NotFound || code == codes.FailedPrecondition) {
+	if p.IsValid() && status.Code(err) == codes.NotFound {
 		return namedSubnet{p}, nil
 	}
 	if err != nil {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
 	"strconv"
+	"strings"
 
 	"port67/ops/importer"
 )
