@@ -133,11 +133,11 @@ func Replace(inv *invocation.Invocation, c *cobra.Command, e *Flags, diff *admin
 	if err := confirmDiff(inv, c, diff, d); err != nil {
 		return err
 	}
-	if e.Prepare != nil {
+	if e.Before != nil {
 		if _, err := change(expected, true); err != nil {
 			return err
 		}
-		revision, err := e.Prepare(*expected)
+		revision, err := e.Before(*expected)
 		if err != nil {
 			return err
 		}

@@ -17,9 +17,9 @@ type Flags struct {
 	expected uint64 // --expect-revision
 	// Amend, if not nil, completes the preview of a new text before the user is asked.
 	Amend func(*adminv1.DiffConfigResponse) error
-	// Prepare, if not nil, runs between the user's consent and the change, if the node would accept the change.
+	// Before, if not nil, runs between the user's consent and the change, if the node would accept the change.
 	// It gets the revision of the configuration, and returns the revision that it has left.
-	Prepare func(revision uint64) (uint64, error)
+	Before func(revision uint64) (uint64, error)
 }
 
 // AddTo adds the flags of an edit.

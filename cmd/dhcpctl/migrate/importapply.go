@@ -26,7 +26,7 @@ func applyWithLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob,
 		k.edit.Amend = func(d *adminv1.DiffConfigResponse) error { return addUndoneEdits(inv, c, k.source, d) }
 	}
 	if len(k.leases) > 0 {
-		k.edit.Prepare = func(revision uint64) (uint64, error) {
+		k.edit.Before = func(revision uint64) (uint64, error) {
 			if err := importLeases(inv, c, k, k.selectLeases(inv, leases)); err != nil {
 				return 0, err
 			}
