@@ -160,14 +160,11 @@ func (m *LastMessage) Describe(conf *config.Compiled) *adminv1.LastMessage {
 
 // isBlockedIn reports whether c blocks the sender of m.
 func (m *LastMessage) isBlockedIn(c *config.Config) bool {
-	for i := range c.Classes {
-		ids, _ := blocklist.Read(&c.Classes[i])
-		if slices.Contains(ids, blocklist.Identifier{Value: m.Hardware}) ||
-			m.IsIPv6() && slices.Contains(ids, blocklist.Identifier{IsDUID: true, Value: m.Client.DUID()}) {
-			return true
-		}
+	ids := blocklist.OfCard(m.Hardware)
+	if m.IsIPv6() {
+		ids = append(ids, blocklist.Identifier{IsDUID: true, Value: m.Client.DUID()})
 	}
-	return false
+	return blocklist.HasAny(c, ids)
 }
 
 // addresses returns the addresses and prefixes in the reply.

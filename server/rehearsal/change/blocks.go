@@ -20,7 +20,7 @@ type Devices map[blocklist.Identifier]bool
 
 // AffectedDevices returns the devices that next blocks or unblocks, if it differs from old in nothing but
 // blocks. A block is true only for its own device, so no other client can notice such a change. For any other
-// change, AffectedDevices returns nil. old may be nil.
+// change, and for the block of a vendor prefix, AffectedDevices returns nil. old may be nil.
 func AffectedDevices(old, next *config.Config) Devices {
 	if old == nil {
 		return nil
@@ -35,6 +35,11 @@ func AffectedDevices(old, next *config.Config) Devices {
 	maps.Copy(changed, before)
 	maps.Copy(changed, after)
 	maps.DeleteFunc(changed, func(id blocklist.Identifier, _ bool) bool { return before[id] == after[id] })
+	for id := range changed { //lint:sorted any prefix gives the same result
+		if id.IsPrefix {
+			return nil
+		}
+	}
 	return changed
 }
 

@@ -34,6 +34,9 @@ func TestAffectedDevices(t *testing.T) {
 	one := withBlock(*plain, 1, false)
 	withDeny := withBlock(*one, 2, false)
 	withDeny.Deny = append(slices.Clone(withDeny.Deny), config.PXE)
+	withPrefix := *one
+	withPrefix.Classes = append(slices.Clone(one.Classes),
+		blocklist.Names{}.NewClass(blocklist.Identifier{IsPrefix: true, Value: "\x02\x67"}, ""))
 	for name, test := range map[string]struct {
 		old, next *config.Config
 		want      int // -1: all devices
@@ -43,6 +46,8 @@ func TestAffectedDevices(t *testing.T) {
 		"the first block":            {plain, one, 1},
 		"a further block":            {one, withBlock(*one, 2, true), 1},
 		"the end of a block":         {one, plain, 1},
+		"a vendor prefix":            {one, &withPrefix, -1},
+		"a card beside a prefix":     {&withPrefix, withBlock(withPrefix, 2, false), 1},
 		"a block and another change": {one, withDeny, -1},
 	} {
 		devices := AffectedDevices(test.old, test.next)

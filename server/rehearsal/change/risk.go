@@ -102,14 +102,15 @@ func (s spot) admission(conf *config.Compiled) admission {
 func newlyBlocked(old, next *config.Config) func(*lease.Lease) bool {
 	was, is := blocklist.All(old), blocklist.All(next)
 	has := func(all map[blocklist.Identifier]bool, l *lease.Lease) bool {
-		return all[blocklist.Identifier{Value: l.CHAddr}] ||
+		isBlocked := func(id blocklist.Identifier) bool { return all[id] }
+		return len(all) > 0 && slices.ContainsFunc(blocklist.OfCard(l.CHAddr), isBlocked) ||
 			l.Addr.Is6() && all[blocklist.Identifier{IsDUID: true, Value: l.Client.DUID()}]
 	}
 	return func(l *lease.Lease) bool { return has(is, l) && !has(was, l) }
 }
 
-// deniedIn returns the classes that get no address anywhere. It omits the blocks of single devices, because a
-// lease shows whether they apply.
+// deniedIn returns the classes that get no address anywhere. It omits the blocks, because a lease shows
+// whether they apply.
 func deniedIn(c *config.Config) []string {
 	denied := slices.Clone(c.Deny)
 	for i := range c.Classes {
