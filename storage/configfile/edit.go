@@ -284,36 +284,18 @@ func (c ClassAt) Add(text, yaml string) (string, bool) {
 	return e.text, ok
 }
 
-// appendedLen is the maximum number of bytes that AppendClasses reads to add classes one by one.
-const appendedLen = 16 << 20
-
-// AppendClasses changes text, which decodes to old, so that it decodes to updated, which has further classes
-// after those of old. For many classes in a large text, it rewrites their list, which loses the comments
-// there. As a last resort it rewrites the whole text.
+// AppendClasses changes text, which decodes to old, so that it decodes to updated, which has at least one
+// further class after those of old. As a last resort it rewrites the whole text.
 func AppendClasses(text string, old, updated *config.Config) (string, error) {
 	w := &writer{definitions: updated.Definitions()}
-	var items []string
-	for i := range updated.Classes {
+	var added []string
+	for i := len(old.Classes); i < len(updated.Classes); i++ {
 		w.b.Reset()
 		write(w, &updated.Classes[i], classForm)
-		items = append(items, strings.TrimSuffix(w.b.String(), "\n"))
-	}
-	added := items[len(old.Classes):]
-	isLarge := len(added)*len(text) > appendedLen && len(added) > 1
-	if isLarge {
-		added = added[:1] // The list must exist before it is replaced.
+		added = append(added, strings.TrimSuffix(w.b.String(), "\n"))
 	}
 	e := newEditor(text)
-	ok := true
-	for _, item := range added {
-		ok = ok && e.add(path{classesKey}, item, nil)
-	}
-	if ok && isLarge {
-		for i := range items {
-			items[i] = dashed(items[i])
-		}
-		ok = e.replace(path{classesKey}, strings.Join(items, "\n"))
-	}
+	ok := e.addAll(path{classesKey}, added)
 	if ok && means(e.text, updated, old) {
 		return e.text, nil
 	}

@@ -12,9 +12,9 @@ import (
 // SameOrder reports whether two configurations, between which a node finds no changes, also have the same
 // order wherever it decides between settings, such as in classes. It modifies both configurations.
 func SameOrder(now, next *config.Config) (bool, error) {
+	inNext := blocklist.NamesIn(next)
 	now.Classes = slices.DeleteFunc(now.Classes, func(k config.Class) bool { // The nodes keep these blocks.
-		isSame := func(other config.Class) bool { return other.Name == k.Name }
-		return blocklist.Is(&k) && !slices.ContainsFunc(next.Classes, isSame)
+		return blocklist.Is(&k) && !inNext[k.Name]
 	})
 	a, errNow := withSortedHosts(now).Marshal()
 	b, errNext := withSortedHosts(next).Marshal()

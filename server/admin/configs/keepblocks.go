@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,13 @@ func blockNames(c *config.Config) (names []string) {
 	return names
 }
 
+// blockName matches a whole word that can be the name of a block. The name of a vendor prefix is the
+// beginning of the names of its cards.
+var blockName = regexp.MustCompile(blocklist.Prefix + `[\w.-]*`)
+
+// blockNamesIn returns the words of a text that can be names of blocks.
+func blockNamesIn(text string) []string { return blockName.FindAllString(text, -1) }
+
 // fileBlocks returns the names of the current blocks that a file has taken over.
 func (p *State) fileBlocks() []string { return p.fileBlocksAt(p.Revision, p.Config) }
 
@@ -47,7 +55,7 @@ func (p *State) fileBlocksAt(revision uint64, c *config.Config) []string {
 			line, _, _ := strings.Cut(rest, "\n")
 			return among(names, strings.Fields(line))
 		}
-		names = slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(text, name) })
+		names = among(names, blockNamesIn(text))
 		if isFile || h.Revision == 1 {
 			return names
 		}
@@ -64,7 +72,8 @@ func (p *State) fileBlocksOf(next *Next) []string {
 	if !next.isFile {
 		return among(names, p.fileBlocks())
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(next.keptBlocks, name) })
+	kept := setOf(next.keptBlocks)
+	return slices.DeleteFunc(names, func(name string) bool { return kept[name] })
 }
 
 // asFile returns a stored revision as the base of a file. It lacks the blocks that the node has inserted,
@@ -74,10 +83,10 @@ func (p *State) asFile(revision uint64) base {
 	if file.config == nil {
 		return file
 	}
-	own := p.fileBlocksAt(revision, file.config)
+	own := setOf(p.fileBlocksAt(revision, file.config))
 	c := *file.config
 	c.Classes = slices.DeleteFunc(slices.Clone(c.Classes), func(k config.Class) bool {
-		return blocklist.Is(&k) && !slices.Contains(own, k.Name)
+		return blocklist.Is(&k) && !own[k.Name]
 	})
 	file.config = &c
 	return file
@@ -85,16 +94,22 @@ func (p *State) asFile(revision uint64) base {
 
 // among returns the names that all contains too.
 func among(names, all []string) []string {
-	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(all, name) })
+	has := setOf(all)
+	return slices.DeleteFunc(names, func(name string) bool { return !has[name] })
+}
+
+func setOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 // insertBlocks adds the blocks that commands have made to file, unless the file has their classes, or its
 // author has seen them in the configuration seen. seen may be nil.
 func (k *keeping) insertBlocks(now *State, file *Next, seen *config.Config) {
-	skipped := make(map[string]bool)
-	for _, name := range slices.Concat(now.fileBlocks(), blockNames(seen)) {
-		skipped[name] = true
-	}
+	skipped := setOf(slices.Concat(now.fileBlocks(), blockNames(seen)))
 	for i := range file.Config.Classes {
 		skipped[file.Config.Classes[i].Name] = true
 	}
