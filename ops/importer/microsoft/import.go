@@ -44,7 +44,6 @@ func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error)
 	for _, k := range root.all("Classes", "Class") {
 		t.classes[k.get("Type").text+" "+k.get("Name").text] = k.get("Data").text
 	}
-	t.filters(root.get("Filters"))
 	t.policies(root, t.out)
 	t.options(root, t.out, "")
 	t.updates(root, t.out)
@@ -57,6 +56,9 @@ func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error)
 	in := kea.Translate(t.out, checks...)
 	if in.TooLarge != nil {
 		return nil, in.TooLarge
+	}
+	if err := t.filters(in.Config); err != nil {
+		return nil, err
 	}
 	in.Report, in.Reserved = t.Join(&in.Report, "Windows", nil), t.reserved
 	for i := range in.Config.Subnets {
