@@ -2,15 +2,18 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/status"
 
 	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -22,60 +25,138 @@ func blockNoun(inv *invocation.Invocation) *cobra.Command {
 		blockAdd(inv), blockList(inv), blockDelete(inv))
 }
 
-// blockAdd returns the command that keeps a device from being answered.
+// blockAdd returns the command that keeps devices from being answered.
 func blockAdd(inv *invocation.Invocation) *cobra.Command {
-	req := &adminv1.DraftDeviceBlockRequest{}
-	c := blockCommand(inv, req, "blocked", &cobra.Command{
-		Use:   "add NAME",
+	var e configchange.Flags
+	var reason, from string
+	c := &cobra.Command{
+		Use:   "add [NAME]",
 		Short: "Block a device, so that it gets no address",
 		Long: `Block a device, so that no node answers it, even if it has a reservation. The command adds
 a class to the configuration, and shows the same preview as dhcpctl config apply.
 
 NAME is a hardware address in any notation, duid: followed by a DUID, or the whole name
-or the address of a known device. To change the reason, block the device again.
+or the address of a known device. A vendor prefix such as 'b8:27:eb:*' blocks all hardware
+addresses that begin with it. To change the reason, block the device again.
+
+--from blocks the hardware addresses and vendor prefixes of a table in one revision. The
+table has the columns hardware and reason. A row without a reason gets that of --reason,
+and existing blocks stay as they are. If any row is wrong, nothing changes.
 
 The device can use its current lease until the lease ends. Applying a file that lacks the
 block's class does not remove the block, unless you had copied that class into your file.`,
-		Example: "  dhcpctl block add 02-67-00-00-0A-BC --reason 'unknown router in room 12'",
-	})
-	c.Flags().StringVar(&req.Reason, "reason", "", "why the device is blocked, shown by block list")
+		Example: `  dhcpctl block add 02-67-00-00-0A-BC --reason 'unknown router in room 12'
+  dhcpctl block add 'b8:27:eb:*' --reason 'Raspberry Pi'
+  dhcpctl block add --from barred.csv`,
+		Args: func(c *cobra.Command, args []string) error {
+			if from != "" {
+				return cli.Exactly()(c, args)
+			}
+			return cli.Exactly("NAME")(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if from != "" {
+				return blockTable(inv, c, &e, from, reason)
+			}
+			return blockOne(inv, c, &e, &adminv1.DraftDeviceBlockRequest{Device: args[0], Reason: reason}, "blocked")
+		},
+	}
+	e.AddTo(c.Flags())
+	c.Flags().StringVar(&reason, "reason", "", "why the device is blocked, shown by block list")
+	c.Flags().StringVar(&from, "from", "", "block the devices in this CSV `FILE` instead of NAME; - is "+
+		"standard input")
 	cli.AllowEmpty(c.Flags(), "reason")
-	return c
+	return inv.Asks(c)
 }
 
 // blockDelete returns the command that removes a block.
 func blockDelete(inv *invocation.Invocation) *cobra.Command {
-	return blockCommand(inv, &adminv1.DraftDeviceBlockRequest{Unblock: true}, "unblocked", &cobra.Command{
+	var e configchange.Flags
+	c := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Remove the block of a device",
 		Long: `Remove the class that dhcpctl block add has added to the configuration. NAME is as in
 that command, or the CLASS that dhcpctl block list -o wide shows.`,
 		Example: "  dhcpctl block delete 02:67:00:00:0a:bc",
-	})
-}
-
-// blockCommand makes c apply the draft that req asks for. done is the word for its result.
-func blockCommand(inv *invocation.Invocation, req *adminv1.DraftDeviceBlockRequest, done string,
-	c *cobra.Command,
-) *cobra.Command {
-	var e configchange.Flags
-	c.Args = cli.Exactly("NAME")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		req.Device = args[0]
-		draft, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewDeviceServiceClient,
-			adminv1.DeviceServiceClient.DraftDeviceBlock, req)
-		if err != nil {
-			return err
-		}
-		for _, note := range draft.GetNotes() {
-			fmt.Fprintf(inv.Err, "note: %s\n", note)
-		}
-		name, source := "device "+draft.GetBlock().GetKey(), e.BasedOn(c, draft)
-		e.Comment = cmp.Or(e.Comment, draft.GetComment())
-		return configchange.ApplyAs(inv, c, &e, name, source, name+" "+done)
+		Args:    cli.Exactly("NAME"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return blockOne(inv, c, &e, &adminv1.DraftDeviceBlockRequest{Device: args[0], Unblock: true}, "unblocked")
+		},
 	}
 	e.AddTo(c.Flags())
 	return inv.Asks(c)
+}
+
+// blockOne blocks or unblocks one device or vendor prefix. done is the word for the result.
+func blockOne(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags,
+	req *adminv1.DraftDeviceBlockRequest, done string,
+) error {
+	draft, err := draftBlocks(inv, c, req)
+	if err != nil {
+		return err
+	}
+	name := "device " + draft.GetBlock().GetKey()
+	if prefix := draft.GetBlock().GetHardwarePrefix(); prefix != "" {
+		name = "vendor prefix " + prefix
+	}
+	return applyBlocks(inv, c, e, draft, name, name+" "+done)
+}
+
+// blockTable blocks the devices in a file.
+func blockTable(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags, file, reason string,
+) error {
+	table, err := readFile(inv, file)
+	if err != nil {
+		return err
+	}
+	if len(table) == 0 {
+		return fmt.Errorf("%s: the file is empty: add one row for each device", file)
+	}
+	draft, err := draftBlocks(inv, c, &adminv1.DraftDeviceBlockRequest{Table: table, Reason: reason})
+	if strings.HasPrefix(status.Convert(err).Message(), "device: missing") { // The node has dropped the table.
+		return errors.New("the node's release cannot read a table of blocks: use a node that has been upgraded")
+	}
+	if err != nil {
+		return err
+	}
+	return applyBlocks(inv, c, e, draft, "the configuration", describeBlocks(draft.GetAddedBlocks())+" blocked")
+}
+
+// describeBlocks counts the devices and the vendor prefixes of blocks.
+func describeBlocks(blocks []*adminv1.DeviceBlock) string {
+	prefixes := 0
+	for _, b := range blocks {
+		if b.GetHardwarePrefix() != "" {
+			prefixes++
+		}
+	}
+	var parts []string
+	if n := len(blocks) - prefixes; n > 0 || prefixes == 0 {
+		parts = append(parts, humanize.Count(n)+humanize.Plural(n, " device", " devices"))
+	}
+	if prefixes > 0 {
+		parts = append(parts, humanize.Count(prefixes)+" vendor "+humanize.Plural(prefixes, "prefix", "prefixes"))
+	}
+	return humanize.List(parts, "and")
+}
+
+func draftBlocks(inv *invocation.Invocation, c *cobra.Command, req *adminv1.DraftDeviceBlockRequest,
+) (*adminv1.DraftDeviceBlockResponse, error) {
+	return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewDeviceServiceClient,
+		adminv1.DeviceServiceClient.DraftDeviceBlock, req)
+}
+
+// applyBlocks prints the notes of a draft, and applies its text. name and result are as in
+// configchange.ApplyAs.
+func applyBlocks(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags,
+	draft *adminv1.DraftDeviceBlockResponse, name, result string,
+) error {
+	for _, note := range draft.GetNotes() {
+		fmt.Fprintf(inv.Err, "note: %s\n", note)
+	}
+	source := e.BasedOn(c, draft)
+	e.Comment = cmp.Or(e.Comment, draft.GetComment())
+	return configchange.ApplyAs(inv, c, e, name, source, result)
 }
 
 // blockList returns the command that lists the blocked devices.
@@ -83,7 +164,7 @@ func blockList(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the blocked devices",
-		Long: `List the devices that dhcpctl block add or the console has blocked, with the reasons.
+		Long: `List the blocked devices and vendor prefixes, with the reasons.
 dhcpctl audit list shows who has blocked a device, and when. The command needs no quorum.`,
 		Example: "  dhcpctl block list",
 		Args:    cli.Exactly(),
@@ -102,7 +183,8 @@ dhcpctl audit list shows who has blocked a device, and when. The command needs n
 			return inv.Show(all, func(wide bool) error {
 				table := output.Table{Columns: []string{"NAME", "HARDWARE", "DUID", "+CLASS", "REASON"}}
 				for _, b := range all.GetBlocks() {
-					table.Add(output.OrNone(b.GetName()), output.OrNone(strings.Join(b.GetHardwareAddresses(), ",")),
+					hardware := cmp.Or(b.GetHardwarePrefix(), strings.Join(b.GetHardwareAddresses(), ","))
+					table.Add(output.OrNone(b.GetName()), output.OrNone(hardware),
 						output.OrNone(strings.Join(b.GetDuids(), ",")), b.GetClass(), output.OrNone(b.GetReason()))
 				}
 				return inv.List(&table, wide, "no blocked devices")

@@ -171,6 +171,7 @@ func devicePage(inv *invocation.Invocation, c *cobra.Command, d *adminv1.Device,
 	}
 	if b := d.GetBlock(); b != nil {
 		p.Add("blocked", cmp.Or(b.GetReason(), "yes"))
+		p.Add("blocked prefix", b.GetHardwarePrefix())
 	}
 	for _, advice := range d.GetAdvice() {
 		p.Add("what to do", advice)

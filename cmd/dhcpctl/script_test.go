@@ -133,6 +133,7 @@ func bindPort(ts *testscript.TestScript, _ bool, _ []string) {
 // checks the behaviour of that level or an upgrade, and can go on with the command newest.
 func scriptLevel(script string) uint32 {
 	older := map[string]uint32{
+		"blocklists":         feature.PrefixBlocks - 1,
 		"import":             feature.Notes - 1,
 		"import-csv":         feature.Records - 1,
 		"import-guids":       feature.GUIDs - 1,

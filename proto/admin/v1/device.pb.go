@@ -257,7 +257,7 @@ type Device struct {
 	// blocked lists the reserved addresses that the device cannot get now. advice has the same in words. It is
 	// empty if the search finds several devices.
 	Blocked []*BlockedAddress `protobuf:"bytes,200,rep,name=blocked,proto3" json:"blocked,omitempty"`
-	// block is set if the device itself is blocked.
+	// block is set if the device itself, or else its vendor prefix, is blocked.
 	Block         *DeviceBlock `protobuf:"bytes,201,opt,name=block,proto3" json:"block,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -433,7 +433,8 @@ func (x *Device) GetBlock() *DeviceBlock {
 	return nil
 }
 
-// DeviceBlock is a class of the configuration that keeps one device from being answered.
+// DeviceBlock is a class of the configuration that keeps one device, or all devices with one vendor prefix,
+// from being answered.
 type DeviceBlock struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// class is the name of the class.
@@ -443,12 +444,15 @@ type DeviceBlock struct {
 	HardwareAddresses []string `protobuf:"bytes,2,rep,name=hardware_addresses,json=hardwareAddresses,proto3" json:"hardware_addresses,omitempty"`
 	Duids             []string `protobuf:"bytes,3,rep,name=duids,proto3" json:"duids,omitempty"`
 	Reason            string   `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// key is a search text that finds the device, as in Device.
+	// key is a search text that finds the device, as in Device, or it is hardware_prefix.
 	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	// name is as in ListedDevice. Only ListDeviceBlocks returns it, as long as the device is known.
-	Name          string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Name string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
+	// hardware_prefix is a vendor prefix such as b8:27:eb:*. If it is set, the block has no hardware_addresses
+	// and no duids, and no client whose hardware address begins with these octets is answered.
+	HardwarePrefix string `protobuf:"bytes,7,opt,name=hardware_prefix,json=hardwarePrefix,proto3" json:"hardware_prefix,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DeviceBlock) Reset() {
@@ -523,16 +527,28 @@ func (x *DeviceBlock) GetName() string {
 	return ""
 }
 
+func (x *DeviceBlock) GetHardwarePrefix() string {
+	if x != nil {
+		return x.HardwarePrefix
+	}
+	return ""
+}
+
 type DraftDeviceBlockRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// device is a hardware address in any notation, a DUID after duid:, or the whole name or the address of a
-	// known device. With unblock, it can also be the class of a DeviceBlock.
+	// known device. It can also be a vendor prefix such as b8:27:eb:*, whose block needs feature level 12. With
+	// unblock, it can also be the class of a DeviceBlock.
 	Device string `protobuf:"bytes,1,opt,name=device,proto3" json:"device,omitempty"`
 	// reason has at most 200 characters. Line breaks become spaces. If it is empty, a device that is already
 	// blocked keeps its reason.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// unblock removes the block.
-	Unblock       bool `protobuf:"varint,3,opt,name=unblock,proto3" json:"unblock,omitempty"`
+	Unblock bool `protobuf:"varint,3,opt,name=unblock,proto3" json:"unblock,omitempty"`
+	// table is the content of a CSV file with the columns hardware and reason, and is given instead of device.
+	// Each row blocks a hardware address or a vendor prefix, unless that has a block already. A row without a
+	// reason gets the reason of the request. If any row is wrong, the call fails.
+	Table         []byte `protobuf:"bytes,4,opt,name=table,proto3" json:"table,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -588,17 +604,26 @@ func (x *DraftDeviceBlockRequest) GetUnblock() bool {
 	return false
 }
 
+func (x *DraftDeviceBlockRequest) GetTable() []byte {
+	if x != nil {
+		return x.Table
+	}
+	return nil
+}
+
 type DraftDeviceBlockResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// source and revision have the same meaning as in DraftSubnetResponse.
 	Source   string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// block is the block that the text adds, changes or removes.
+	// block is the block that the text adds, changes or removes. It is not set for a table.
 	Block *DeviceBlock `protobuf:"bytes,3,opt,name=block,proto3" json:"block,omitempty"`
 	// notes say what the change means for the running leases and for DHCPv6. Each note is a paragraph.
 	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	// comment is a proposal for the comment of the revision.
-	Comment       string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
+	Comment string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
+	// added_blocks are the blocks that the text adds for a table.
+	AddedBlocks   []*DeviceBlock `protobuf:"bytes,6,rep,name=added_blocks,json=addedBlocks,proto3" json:"added_blocks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -666,6 +691,13 @@ func (x *DraftDeviceBlockResponse) GetComment() string {
 		return x.Comment
 	}
 	return ""
+}
+
+func (x *DraftDeviceBlockResponse) GetAddedBlocks() []*DeviceBlock {
+	if x != nil {
+		return x.AddedBlocks
+	}
+	return nil
 }
 
 type ListDeviceBlocksRequest struct {
@@ -1107,7 +1139,7 @@ type ListedDevice struct {
 	// blocked lists the reserved addresses that the device cannot get now. If one has other_address, the device
 	// has a wrong address, although its state is DEVICE_STATE_WITH_ADDRESS.
 	Blocked []*BlockedAddress `protobuf:"bytes,200,rep,name=blocked,proto3" json:"blocked,omitempty"`
-	// block is set if the device itself is blocked.
+	// block is set if the device itself, or else its vendor prefix, is blocked.
 	Block         *DeviceBlock `protobuf:"bytes,201,opt,name=block,proto3" json:"block,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1746,24 +1778,27 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x04name\x18\xa3\x01 \x01(\tR\x04name\x12#\n" +
 	"\fmanufacturer\x18\xa4\x01 \x01(\tR\fmanufacturer\x12:\n" +
 	"\ablocked\x18\xc8\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\x123\n" +
-	"\x05block\x18\xc9\x01 \x01(\v2\x1c.port67.admin.v1.DeviceBlockR\x05block\"\xa6\x01\n" +
+	"\x05block\x18\xc9\x01 \x01(\v2\x1c.port67.admin.v1.DeviceBlockR\x05block\"\xcf\x01\n" +
 	"\vDeviceBlock\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12-\n" +
 	"\x12hardware_addresses\x18\x02 \x03(\tR\x11hardwareAddresses\x12\x14\n" +
 	"\x05duids\x18\x03 \x03(\tR\x05duids\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x10\n" +
 	"\x03key\x18\x05 \x01(\tR\x03key\x12\x12\n" +
-	"\x04name\x18\x06 \x01(\tR\x04name\"c\n" +
+	"\x04name\x18\x06 \x01(\tR\x04name\x12'\n" +
+	"\x0fhardware_prefix\x18\a \x01(\tR\x0ehardwarePrefix\"y\n" +
 	"\x17DraftDeviceBlockRequest\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\tR\x06device\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
-	"\aunblock\x18\x03 \x01(\bR\aunblock\"\xb2\x01\n" +
+	"\aunblock\x18\x03 \x01(\bR\aunblock\x12\x14\n" +
+	"\x05table\x18\x04 \x01(\fR\x05table\"\xf3\x01\n" +
 	"\x18DraftDeviceBlockResponse\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
 	"\x05block\x18\x03 \x01(\v2\x1c.port67.admin.v1.DeviceBlockR\x05block\x12\x14\n" +
 	"\x05notes\x18\x04 \x03(\tR\x05notes\x12\x18\n" +
-	"\acomment\x18\x05 \x01(\tR\acomment\"U\n" +
+	"\acomment\x18\x05 \x01(\tR\acomment\x12?\n" +
+	"\fadded_blocks\x18\x06 \x03(\v2\x1c.port67.admin.v1.DeviceBlockR\vaddedBlocks\"U\n" +
 	"\x17ListDeviceBlocksRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -1933,38 +1968,39 @@ var file_admin_v1_device_proto_depIdxs = []int32{
 	27, // 9: port67.admin.v1.Device.blocked:type_name -> port67.admin.v1.BlockedAddress
 	4,  // 10: port67.admin.v1.Device.block:type_name -> port67.admin.v1.DeviceBlock
 	4,  // 11: port67.admin.v1.DraftDeviceBlockResponse.block:type_name -> port67.admin.v1.DeviceBlock
-	4,  // 12: port67.admin.v1.ListDeviceBlocksResponse.blocks:type_name -> port67.admin.v1.DeviceBlock
-	0,  // 13: port67.admin.v1.ListDevicesRequest.states:type_name -> port67.admin.v1.DeviceState
-	13, // 14: port67.admin.v1.ListDevicesResponse.devices:type_name -> port67.admin.v1.ListedDevice
-	12, // 15: port67.admin.v1.ListDevicesResponse.totals:type_name -> port67.admin.v1.DeviceTotals
-	0,  // 16: port67.admin.v1.ListedDevice.state:type_name -> port67.admin.v1.DeviceState
-	28, // 17: port67.admin.v1.ListedDevice.last_time:type_name -> google.protobuf.Timestamp
-	20, // 18: port67.admin.v1.ListedDevice.labels:type_name -> port67.admin.v1.ListedDevice.LabelsEntry
-	27, // 19: port67.admin.v1.ListedDevice.blocked:type_name -> port67.admin.v1.BlockedAddress
-	4,  // 20: port67.admin.v1.ListedDevice.block:type_name -> port67.admin.v1.DeviceBlock
-	21, // 21: port67.admin.v1.ReserveDevicesRequest.labels:type_name -> port67.admin.v1.ReserveDevicesRequest.LabelsEntry
-	23, // 22: port67.admin.v1.ReserveDevicesResponse.reservations:type_name -> port67.admin.v1.Reservation
-	29, // 23: port67.admin.v1.DeviceForecast.family:type_name -> port67.admin.v1.AddressFamily
-	30, // 24: port67.admin.v1.DeviceForecast.explanation:type_name -> port67.admin.v1.ExplainResponse
-	31, // 25: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
-	32, // 26: port67.admin.v1.BootFetch.age:type_name -> google.protobuf.Duration
-	1,  // 27: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
-	10, // 28: port67.admin.v1.DeviceService.ListDevices:input_type -> port67.admin.v1.ListDevicesRequest
-	14, // 29: port67.admin.v1.DeviceService.ReserveDevices:input_type -> port67.admin.v1.ReserveDevicesRequest
-	17, // 30: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
-	5,  // 31: port67.admin.v1.DeviceService.DraftDeviceBlock:input_type -> port67.admin.v1.DraftDeviceBlockRequest
-	7,  // 32: port67.admin.v1.DeviceService.ListDeviceBlocks:input_type -> port67.admin.v1.ListDeviceBlocksRequest
-	2,  // 33: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
-	11, // 34: port67.admin.v1.DeviceService.ListDevices:output_type -> port67.admin.v1.ListDevicesResponse
-	15, // 35: port67.admin.v1.DeviceService.ReserveDevices:output_type -> port67.admin.v1.ReserveDevicesResponse
-	18, // 36: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
-	6,  // 37: port67.admin.v1.DeviceService.DraftDeviceBlock:output_type -> port67.admin.v1.DraftDeviceBlockResponse
-	8,  // 38: port67.admin.v1.DeviceService.ListDeviceBlocks:output_type -> port67.admin.v1.ListDeviceBlocksResponse
-	33, // [33:39] is the sub-list for method output_type
-	27, // [27:33] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	4,  // 12: port67.admin.v1.DraftDeviceBlockResponse.added_blocks:type_name -> port67.admin.v1.DeviceBlock
+	4,  // 13: port67.admin.v1.ListDeviceBlocksResponse.blocks:type_name -> port67.admin.v1.DeviceBlock
+	0,  // 14: port67.admin.v1.ListDevicesRequest.states:type_name -> port67.admin.v1.DeviceState
+	13, // 15: port67.admin.v1.ListDevicesResponse.devices:type_name -> port67.admin.v1.ListedDevice
+	12, // 16: port67.admin.v1.ListDevicesResponse.totals:type_name -> port67.admin.v1.DeviceTotals
+	0,  // 17: port67.admin.v1.ListedDevice.state:type_name -> port67.admin.v1.DeviceState
+	28, // 18: port67.admin.v1.ListedDevice.last_time:type_name -> google.protobuf.Timestamp
+	20, // 19: port67.admin.v1.ListedDevice.labels:type_name -> port67.admin.v1.ListedDevice.LabelsEntry
+	27, // 20: port67.admin.v1.ListedDevice.blocked:type_name -> port67.admin.v1.BlockedAddress
+	4,  // 21: port67.admin.v1.ListedDevice.block:type_name -> port67.admin.v1.DeviceBlock
+	21, // 22: port67.admin.v1.ReserveDevicesRequest.labels:type_name -> port67.admin.v1.ReserveDevicesRequest.LabelsEntry
+	23, // 23: port67.admin.v1.ReserveDevicesResponse.reservations:type_name -> port67.admin.v1.Reservation
+	29, // 24: port67.admin.v1.DeviceForecast.family:type_name -> port67.admin.v1.AddressFamily
+	30, // 25: port67.admin.v1.DeviceForecast.explanation:type_name -> port67.admin.v1.ExplainResponse
+	31, // 26: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
+	32, // 27: port67.admin.v1.BootFetch.age:type_name -> google.protobuf.Duration
+	1,  // 28: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
+	10, // 29: port67.admin.v1.DeviceService.ListDevices:input_type -> port67.admin.v1.ListDevicesRequest
+	14, // 30: port67.admin.v1.DeviceService.ReserveDevices:input_type -> port67.admin.v1.ReserveDevicesRequest
+	17, // 31: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
+	5,  // 32: port67.admin.v1.DeviceService.DraftDeviceBlock:input_type -> port67.admin.v1.DraftDeviceBlockRequest
+	7,  // 33: port67.admin.v1.DeviceService.ListDeviceBlocks:input_type -> port67.admin.v1.ListDeviceBlocksRequest
+	2,  // 34: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
+	11, // 35: port67.admin.v1.DeviceService.ListDevices:output_type -> port67.admin.v1.ListDevicesResponse
+	15, // 36: port67.admin.v1.DeviceService.ReserveDevices:output_type -> port67.admin.v1.ReserveDevicesResponse
+	18, // 37: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
+	6,  // 38: port67.admin.v1.DeviceService.DraftDeviceBlock:output_type -> port67.admin.v1.DraftDeviceBlockResponse
+	8,  // 39: port67.admin.v1.DeviceService.ListDeviceBlocks:output_type -> port67.admin.v1.ListDeviceBlocksResponse
+	34, // [34:40] is the sub-list for method output_type
+	28, // [28:34] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_device_proto_init() }

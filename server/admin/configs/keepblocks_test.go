@@ -59,6 +59,35 @@ func TestApplyConfig_KeepsBlocks(t *testing.T) {
 	}
 }
 
+func TestApplyConfig_KeepsAPrefixBesideItsCard(t *testing.T) {
+	j := newJob(t, storage.Level)
+	j.applies(officeFile+stolenClass, codes.OK)
+	j.drafts("02:67:00:*", false)
+	j.applies(officeFile, codes.OK)
+	if text := j.text(); !strings.Contains(text, "startsWith('02:67:00:')") || strings.Contains(text, stolen) {
+		t.Errorf("got\n%s\nwant only the block of the prefix", text)
+	}
+}
+
+func TestApplyConfig_KeepsThousandsOfBlocksAndTheComments(t *testing.T) {
+	const blocks = 3000
+	const file = officeFile + "classes:\n  # Ours.\n  - {name: ours, test: pkt.relayed}\n"
+	var table []byte
+	for i := range blocks {
+		table = fmt.Appendf(table, "02:68:00:00:%02x:%02x\n", i>>8, i&255)
+	}
+	j := newJob(t, storage.Level)
+	j.applies(file, codes.OK)
+	draft, err := adminv1.NewDeviceServiceClient(j.conn).DraftDeviceBlock(admintest.Deadline(t),
+		&adminv1.DraftDeviceBlockRequest{Table: table})
+	admintest.WantCode(t, err, codes.OK)
+	j.applies(draft.GetSource(), codes.OK)
+	j.applies(withLease(file, "2h"), codes.OK)
+	if text := j.text(); !strings.HasPrefix(text, withLease(file, "2h")) || strings.Count(text, "ignore: on") != blocks {
+		t.Errorf("got\n%.500s\nwant the file with its comments, and %d blocks", text, blocks)
+	}
+}
+
 func TestApplyConfig_FileTakesABlockOver(t *testing.T) {
 	for _, level := range []uint32{feature.LastFiles - 1, storage.Level} {
 		j := newJob(t, level)

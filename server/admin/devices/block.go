@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"port67/internal/feature"
@@ -77,22 +76,49 @@ func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDevice
 	if err := configs.ReserveText(ctx, now.Source, 1); err != nil {
 		return nil, err
 	}
-	if req.GetUnblock() {
+	switch hasTable := len(req.GetTable()) > 0; {
+	case hasTable && (req.GetUnblock() || req.GetDevice() != ""):
+		return nil, api.ErrField("table", "cannot be combined with device or unblock")
+	case hasTable:
+		return s.draftTable(ctx, &now, req.GetTable(), reason)
+	case req.GetUnblock():
 		return s.draftUnblock(ctx, &now, req.GetDevice())
 	}
-	t, err := s.targetOf(ctx, req.GetDevice())
+	return s.draftBlock(ctx, &now, req.GetDevice(), reason)
+}
+
+// checkLevel returns an error if the cluster's feature level does not allow a block of id.
+func (s *Service) checkLevel(field string, id blocklist.Identifier, needsGUID bool) error {
+	var level uint32
+	s.Cluster.Read(func(v storage.View) { level = v.Level() })
+	refusal := func(what string, needed int) error {
+		return api.ErrRefusal(field, storage.Result{Refusal: storage.WrongLevel, Detail: fmt.Sprintf(
+			"blocking %s needs feature level %d: upgrade all nodes to this release, then run "+
+				"dhcpctl cluster upgrade finalize", what, needed)})
+	}
+	switch {
+	case id.IsPrefix && level < feature.PrefixBlocks:
+		return refusal("a vendor prefix", feature.PrefixBlocks)
+	case needsGUID && level < feature.GUIDs:
+		return refusal("an InfiniBand port", feature.GUIDs)
+	}
+	return nil
+}
+
+// draftBlock adds or changes the block of the device or the vendor prefix that words name.
+func (s *Service) draftBlock(ctx context.Context, now *configs.State, words, reason string,
+) (*adminv1.DraftDeviceBlockResponse, error) {
+	t, err := s.targetOf(ctx, words)
 	if err != nil {
 		return nil, err
 	}
-	if !now.Compiled.ReadsGUIDs() && t.needsGUID() {
-		return nil, api.ErrRefusal("device", storage.Result{Refusal: storage.WrongLevel, Detail: fmt.Sprintf(
-			"blocking an InfiniBand port needs feature level %d: upgrade all nodes to this release, then run "+
-				"dhcpctl cluster upgrade finalize", feature.GUIDs)})
+	if err := s.checkLevel("device", t.first(), t.needsGUID()); err != nil {
+		return nil, err
 	}
-	b := t.blockIn(now.Config)
+	b := t.blockIn(indexBlocks(now.Config))
 	isNew := b == nil
 	if isNew {
-		b = &block{class: freeName(now.Config, t.identifiers[0])}
+		b = &block{class: blocklist.NamesIn(now.Config).NewClass(t.first(), "").Name, vendor: t.vendor}
 	}
 	b.add(t.identifiers)
 	b.reason = cmp.Or(reason, b.reason)
@@ -106,7 +132,7 @@ func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDevice
 	if err := checkDraft(now.Config, source, edited, b, b.test()); err != nil {
 		return nil, err
 	}
-	if source, err = configs.DraftFor(ctx, &now, source); err != nil {
+	if source, err = configs.DraftFor(ctx, now, source); err != nil {
 		return nil, err
 	}
 	return &adminv1.DraftDeviceBlockResponse{
@@ -114,7 +140,7 @@ func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDevice
 		Revision: now.Revision,
 		Block:    b.message(),
 		Notes:    blockNotes(b, t, s.Cluster.Wall(now.Now)),
-		Comment:  strings.TrimSuffix("block "+b.identifiers[0].String()+": "+b.reason, ": "),
+		Comment:  strings.TrimSuffix("block "+b.key()+": "+b.reason, ": "),
 	}, nil
 }
 
@@ -125,16 +151,22 @@ func (s *Service) draftUnblock(ctx context.Context, now *configs.State, words st
 	all := blocksIn(now.Config)
 	if i := slices.IndexFunc(all, func(b block) bool { return b.class == textfile.Trim(words) }); i >= 0 {
 		b = &all[i]
-		words = b.identifiers[0].String()
+		words = b.key()
 	}
 	t, err := s.targetOf(ctx, words)
 	if err != nil && b == nil {
 		return nil, err
 	}
 	t = cmp.Or(t, &target{}) // A class can be removed even if its device is ambiguous.
-	b = cmp.Or(b, t.blockIn(now.Config))
+	index := indexBlocks(now.Config)
+	b = cmp.Or(b, t.blockIn(index))
+	ofVendor := index.ofVendor(t.identifiers)
+	if b == nil && ofVendor != nil {
+		return nil, api.ErrNotFound("block", t.first().String(), "the device has no block of its own, but its "+
+			"vendor prefix has: to unblock all devices with that prefix, run "+ofVendor.deleteCommand())
+	}
 	if b == nil {
-		return nil, api.ErrNotFound("block", t.identifiers[0].String(), "not in the list of blocked "+
+		return nil, api.ErrNotFound("block", t.first().String(), "not in the list of blocked "+
 			"devices: if a class of your own ignores the device, change that class in the configuration")
 	}
 	source, edited := b.at.Remove(now.Source)
@@ -148,8 +180,8 @@ func (s *Service) draftUnblock(ctx context.Context, now *configs.State, words st
 		Source:   source,
 		Revision: now.Revision,
 		Block:    b.message(),
-		Notes:    unblockNotes(now.Config, b, t.known),
-		Comment:  "unblock " + b.identifiers[0].String(),
+		Notes:    unblockNotes(now.Config, b, ofVendor, t.known),
+		Comment:  "unblock " + b.key(),
 	}, nil
 }
 
@@ -179,29 +211,45 @@ func checkDraft(old *config.Config, source string, edited bool, b *block, test s
 	return nil
 }
 
-const (
-	// nameDigitsMax is the maximum number of hex digits in the name of a class, which a DUID can exceed.
-	nameDigitsMax = 40
-	// reasonMax is the maximum number of characters of a reason.
-	reasonMax = 200
-)
-
-// block is a class that keeps one device from being answered (see package storage/config/blocklist).
+// block is a class that keeps one device, or the devices of one vendor, from being answered (see package
+// storage/config/blocklist).
 type block struct {
 	at          configfile.ClassAt
 	class       string
 	identifiers []deviceIdentifier // hardware addresses first, and then DUIDs
+	vendor      string             // the octets of a vendor prefix, if there are no identifiers
 	reason      string
 }
 
-// test returns the expression of the class.
-func (b *block) test() string {
-	var ids []blocklist.Identifier
-	for _, id := range b.identifiers {
-		ids = append(ids, blocklist.Identifier{IsDUID: id.kind == byDUID, Value: id.value})
-	}
-	return blocklist.Test(ids, b.reason)
+// blockable converts a hardware address or a DUID.
+func blockable(id deviceIdentifier) blocklist.Identifier {
+	return blocklist.Identifier{IsDUID: id.kind == byDUID, Value: id.value}
 }
+
+// blocked returns the identifiers of the class.
+func (b *block) blocked() (ids []blocklist.Identifier) {
+	if b.vendor != "" {
+		return []blocklist.Identifier{{IsPrefix: true, Value: b.vendor}}
+	}
+	for _, id := range b.identifiers {
+		ids = append(ids, blockable(id))
+	}
+	return ids
+}
+
+// key returns the words that name b in a request.
+func (b *block) key() string { return b.blocked()[0].String() }
+
+// deleteCommand returns the command that removes b. The quotes keep a shell from expanding the *.
+func (b *block) deleteCommand() string {
+	if b.vendor != "" {
+		return "dhcpctl block delete '" + b.key() + "'"
+	}
+	return "dhcpctl block delete " + b.key()
+}
+
+// test returns the expression of the class.
+func (b *block) test() string { return blocklist.Test(b.blocked(), b.reason) }
 
 // yaml returns the class as an element of classes, without the dash.
 func (b *block) yaml() string {
@@ -213,11 +261,14 @@ func blockOf(c *config.Class) (block, bool) {
 	ids, reason := blocklist.Read(c)
 	b := block{class: c.Name, reason: reason}
 	for _, id := range ids {
-		kind := byHardware
-		if id.IsDUID {
-			kind = byDUID
+		switch {
+		case id.IsPrefix:
+			b.vendor = id.Value
+		case id.IsDUID:
+			b.add([]deviceIdentifier{{byDUID, id.Value}})
+		default:
+			b.add([]deviceIdentifier{{byHardware, id.Value}})
 		}
-		b.add([]deviceIdentifier{{kind, id.Value}})
 	}
 	return b, len(ids) > 0
 }
@@ -257,8 +308,11 @@ func nameBlock(x *adminv1.ExplainResponse, c *config.Config) {
 	for _, b := range blocksIn(c) {
 		if slices.Equal(names, []string{b.class}) {
 			x.OutcomeMeaning = "The device is blocked."
-			x.OutcomeRemedy = "If the device should be served, unblock it: dhcpctl block delete " +
-				b.identifiers[0].String()
+			x.OutcomeRemedy = "If the device should be served, unblock it: " + b.deleteCommand()
+			if b.vendor != "" {
+				x.OutcomeMeaning = "The device is blocked by its vendor prefix."
+				x.OutcomeRemedy = "If all devices with this prefix should be served, unblock it: " + b.deleteCommand()
+			}
 			x.OutcomeAdvice = new(x.GetOutcomeRemedy())
 		}
 	}
@@ -299,24 +353,39 @@ func (s *Service) endBlockedLeases(ctx context.Context, r *roster) {
 }
 
 // blockIndex finds a block by any of its identifiers.
-type blockIndex map[deviceIdentifier]*block
+type blockIndex map[blocklist.Identifier]*block
 
 func indexBlocks(c *config.Config) blockIndex {
 	index := blockIndex{}
 	all := blocksIn(c)
 	for i := range all {
-		for _, id := range all[i].identifiers {
+		for _, id := range all[i].blocked() {
 			index[id] = &all[i]
 		}
 	}
 	return index
 }
 
-// of returns the block of the first identifier that has one, or nil.
+// of returns the block of the first identifier that has one, or else that of a vendor prefix, or nil.
 func (x blockIndex) of(ids ...deviceIdentifier) *block {
 	for _, id := range ids {
-		if b := x[id]; b != nil {
+		if b := x[blockable(id)]; b != nil && (id.kind == byHardware || id.kind == byDUID) {
 			return b
+		}
+	}
+	return x.ofVendor(ids)
+}
+
+// ofVendor returns the block of the longest vendor prefix of the first card that has one, or nil.
+func (x blockIndex) ofVendor(ids []deviceIdentifier) *block {
+	for _, id := range ids {
+		if id.kind != byHardware {
+			continue
+		}
+		for _, prefix := range blocklist.OfCard(id.value)[1:] {
+			if b := x[prefix]; b != nil {
+				return b
+			}
 		}
 	}
 	return nil
@@ -349,41 +418,38 @@ func (b *block) message() *adminv1.DeviceBlock {
 	if b == nil {
 		return nil
 	}
-	return &adminv1.DeviceBlock{
+	out := &adminv1.DeviceBlock{
 		Class:             b.class,
 		HardwareAddresses: b.words(byHardware),
 		Duids:             b.words(byDUID),
 		Reason:            b.reason,
-		Key:               b.identifiers[0].String(),
+		Key:               b.key(),
 	}
+	if b.vendor != "" {
+		out.HardwarePrefix = b.key()
+	}
+	return out
 }
 
-// freeName returns a name for the block of a device that no class of c has.
-func freeName(c *config.Config, id deviceIdentifier) string {
-	digits := hex.EncodeToString([]byte(id.value))
-	base := blocklist.Prefix + digits[:min(len(digits), nameDigitsMax)]
-	name := base
-	for n := 2; slices.ContainsFunc(c.Classes, func(k config.Class) bool { return k.Name == name }); n++ {
-		name = fmt.Sprint(base, "-", n)
-	}
-	return name
-}
-
-// parseReason returns a reason on one line, so that it cannot end its comment. It straightens the curly
-// quotes and replaces the invisible characters that cause a warning in an expression.
+// parseReason returns a reason as a block can hold it.
 func parseReason(words string) (string, error) {
-	words = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "‘", "'").Replace(words)
-	words = strings.Join(strings.FieldsFunc(words, func(r rune) bool {
-		return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\u200b' || r == '\ufeff'
-	}), " ")
-	if n := utf8.RuneCountInString(words); n > reasonMax {
-		return "", api.ErrField("reason", "%d characters long, but the maximum is %d", n, reasonMax)
+	words = blocklist.CleanReason(words)
+	if n := utf8.RuneCountInString(words); n > blocklist.ReasonMax {
+		return "", api.ErrField("reason", "%d characters long, but the maximum is %d", n, blocklist.ReasonMax)
 	}
 	return words, nil
 }
 
+// cardsOnlyNote says what a block without a DUID means for DHCPv6.
+const cardsOnlyNote = "DHCPv6 is blocked only where the nodes see the hardware address: on their own " +
+	"links, and behind relay agents that add it (option 79)."
+
 // blockNotes says what the block b means for the device t.
 func blockNotes(b *block, t *target, now time.Time) []string {
+	if b.vendor != "" {
+		return []string{"All devices with the prefix " + b.key() + " are blocked, even if they have a " +
+			"reservation. They can use their running leases, but cannot renew them.", cardsOnlyNote}
+	}
 	notes := []string{leaseNote(b, t.known, now)}
 	if len(t.known.GetReservations()) > 0 {
 		notes = append(notes, "The reservations stay, but a blocked device does not get its reserved address.")
@@ -431,14 +497,17 @@ func ipv6Note(b *block) string {
 	case duids != "":
 		return "DHCPv6 is blocked too, by the hardware address and by the DUID " + duids + "." + slaac
 	}
-	return "DHCPv6 is blocked only where the nodes see the hardware address: on their own links, and behind " +
-		"relay agents that add it (option 79). If the device still gets a DHCPv6 lease, block the address of " +
-		"that lease too." + slaac
+	return cardsOnlyNote + " If the device still gets a DHCPv6 lease, block the address of that lease " +
+		"too." + slaac
 }
 
-// unblockNotes says what the removal of b from c means for the device d, which may be nil.
-func unblockNotes(c *config.Config, b *block, d *adminv1.Device) []string {
+// unblockNotes says what the removal of b from c means for the device d, which may be nil. ofVendor is the
+// block of the device's vendor prefix, or nil.
+func unblockNotes(c *config.Config, b, ofVendor *block, d *adminv1.Device) []string {
 	var others []string
+	if ofVendor != nil {
+		others = append(others, ofVendor.class)
+	}
 	for _, f := range d.GetForecasts() {
 		for _, name := range ignoringClasses(f.GetExplanation(), c) {
 			if name != b.class && !slices.Contains(others, name) {
@@ -448,6 +517,10 @@ func unblockNotes(c *config.Config, b *block, d *adminv1.Device) []string {
 	}
 	effect := "The device is answered again when it next asks, in DHCPv4 and DHCPv6. If it has stopped " +
 		"asking, restart it."
+	if b.vendor != "" {
+		effect = "All devices with the prefix " + b.key() + " are answered again when they next ask, unless " +
+			"another block or class applies to them."
+	}
 	if len(others) > 0 {
 		effect = "The device is still not answered, because it is also in the class " +
 			strings.Join(others, ", ") + "."
@@ -456,19 +529,28 @@ func unblockNotes(c *config.Config, b *block, d *adminv1.Device) []string {
 		" from that file too. Otherwise applying the file blocks the device again."}
 }
 
-// target is the device that a request blocks or unblocks.
+// target is the device or the vendor prefix that a request blocks or unblocks.
 type target struct {
+	vendor      string             // the octets of a vendor prefix; the other fields are then empty
 	identifiers []deviceIdentifier // its cards, and the DUIDs that no other card uses
 	otherCards  []deviceIdentifier // they share an identifier with it, and may belong to another machine
 	known       *adminv1.Device
 }
 
+// first returns the identifier that names t.
+func (t *target) first() blocklist.Identifier {
+	if t.vendor != "" {
+		return blocklist.Identifier{IsPrefix: true, Value: t.vendor}
+	}
+	return blockable(t.identifiers[0])
+}
+
 // needsGUID reports whether t is named by a GUID that the device does not send as its hardware address.
 func (t *target) needsGUID() bool {
-	id := t.identifiers[0]
+	id := t.first()
 	inLease := func(l *adminv1.Lease) bool { return l.GetHardwareAddress() == id.String() }
 	inMessage := func(m *adminv1.LastMessage) bool { return m.GetHardwareAddress() == id.String() }
-	return id.kind == byHardware && len(id.value) == lease.GUIDLen &&
+	return !id.IsDUID && len(id.Value) == lease.GUIDLen &&
 		!slices.ContainsFunc(t.known.GetLeases(), inLease) &&
 		!slices.ContainsFunc(t.known.GetLastMessages(), inMessage)
 }
@@ -495,6 +577,13 @@ func (s *Service) targetOf(ctx context.Context, words string) (*target, error) {
 	words = textfile.Trim(words)
 	if words == "" {
 		return nil, api.ErrField("device", "missing: give the hardware address or the name of a device")
+	}
+	if blocklist.IsPattern(words) {
+		prefix, err := blocklist.ParsePrefix(words)
+		if err != nil {
+			return nil, api.ErrField("device", "%v", err)
+		}
+		return &target{vendor: prefix.Value}, nil
 	}
 	id, spelt := identifierIn(words)
 	if !spelt {
@@ -525,10 +614,12 @@ func (s *Service) targetOf(ctx context.Context, words string) (*target, error) {
 }
 
 // blockIn returns the block of t, or nil. The block of another card with the same DUID is not that of t.
-func (t *target) blockIn(c *config.Config) *block {
-	index := indexBlocks(c)
+func (t *target) blockIn(index blockIndex) *block {
+	if t.vendor != "" {
+		return index[t.first()]
+	}
 	for _, id := range t.identifiers {
-		b := index[id]
+		b := index[blockable(id)]
 		if b != nil && (id == t.identifiers[0] || id.kind == byHardware || b.identifiers[0].kind == byDUID) {
 			return b
 		}

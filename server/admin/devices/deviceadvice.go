@@ -72,6 +72,9 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 		text := adviseOn(m, would[m.IsIPv6()], conf, bound[m.IsIPv6()])
 		if m.Outcome == outcome.Filtered && d.out.GetBlock() != nil {
 			text = "The device is blocked. If it should be served, unblock it."
+			if prefix := d.out.GetBlock().GetHardwarePrefix(); prefix != "" {
+				text = "The device is blocked by its vendor prefix. If it should be served, unblock " + prefix + "."
+			}
 		}
 		sameVersion := func(l lease.Lease) bool { return l.Bits == 0 && l.Addr.Is6() == m.IsIPv6() }
 		if m.Outcome == outcome.UnknownLink && waiting.HasLostSubnet(conf, d.has, sameVersion) {

@@ -75,14 +75,14 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 		out := r.describe(&d)
 		out.CircuitId = d.circuit()
 		resp.Devices = append(resp.Devices, out)
+		var ids []deviceIdentifier
 		for t := range r.chain(start) {
 			if t.kind == reserved {
 				owners[t.addr] = out
 			}
-			if b := blocks.of(deviceIdentifier{t.by, t.id}); b != nil {
-				out.Block = b.message()
-			}
+			ids = append(ids, deviceIdentifier{t.by, t.id})
 		}
+		out.Block = blocks.of(ids...).message()
 	}
 	s.markBlocked(owners)
 	return resp, nil

@@ -50,13 +50,18 @@ func (r *Reader) sample(separator rune, withComments bool) (rows []csvfile.Row) 
 	return rows
 }
 
+// separatorsFor returns the separators to try. declared is 0 if the file declares none.
+func separatorsFor(declared rune) []rune {
+	if declared != 0 {
+		return []rune{declared}
+	}
+	return append(csvfile.Separators[:], 0)
+}
+
 // findHead finds the headings, and the separator with which the most headings are recognized. If the file
 // declares a separator, only that separator is tried.
 func (r *Reader) findHead(declared rune) (best head, err error) {
-	separators := append(csvfile.Separators[:], 0)
-	if declared != 0 {
-		separators = []rune{declared}
-	}
+	separators := separatorsFor(declared)
 	for _, separator := range separators {
 		rows := r.sample(separator, true)
 		for i := range min(len(rows), headRows) {

@@ -12,6 +12,7 @@
 //	whole.go     the stricter rules for a table whose missing rows are removed
 //	infoblox.go  the kinds of rows in an export of Infoblox
 //	leases.go    the rows of a list of leases that give reservations
+//	blocks.go    a table of devices to block → its rows
 //	write.go     reservations → a table that Read accepts
 //	config.go    the configuration of another server → reservations
 //
@@ -134,18 +135,10 @@ func Read(file []byte, o Options) (*Table, error) {
 // Open finds the columns of a table. It returns an error if the file is not a table of devices.
 func Open(file []byte, o Options) (r *Reader, err error) {
 	r = &Reader{opt: o, found: make([]bool, len(o.Named)), sections: make(map[string]*section)}
-	if r.text, err = csvfile.DecodeText(file); r.text.Garbled && !o.Whole {
-		_, err = textfile.Decode(file)
-	}
+	declared, err := r.decode(file)
 	if err != nil {
 		return nil, err
 	}
-	if r.text.Guessed != "" {
-		r.Remarks = append(r.Remarks, fmt.Sprintf("the file is not UTF-8 and was read as Windows-1252: if %q "+
-			"looks wrong, save the file as CSV UTF-8", r.text.Guessed))
-	}
-	var declared rune
-	declared, r.text.Raw = csvfile.Named(r.text.Raw)
 	if r.head, err = r.findHead(declared); err != nil {
 		return nil, err
 	}
@@ -163,6 +156,22 @@ func Open(file []byte, o Options) (r *Reader, err error) {
 		err = r.addSection("", r.plainColumns(), r.head.width)
 	}
 	return r, err
+}
+
+// decode sets the text of r, and returns the separator that the file declares, or 0.
+func (r *Reader) decode(file []byte) (declared rune, err error) {
+	if r.text, err = csvfile.DecodeText(file); r.text.Garbled && !r.opt.Whole {
+		_, err = textfile.Decode(file)
+	}
+	if err != nil {
+		return 0, err
+	}
+	if r.text.Guessed != "" {
+		r.Remarks = append(r.Remarks, fmt.Sprintf("the file is not UTF-8 and was read as Windows-1252: if %q "+
+			"looks wrong, save the file as CSV UTF-8", r.text.Guessed))
+	}
+	declared, r.text.Raw = csvfile.Named(r.text.Raw)
+	return declared, nil
 }
 
 // errUnfound returns an error if the table lacks a named column.
@@ -214,6 +223,12 @@ func (r *Reader) Each(yield func(Row, *Layout) error) error {
 	r.Ended, r.text = end != 0, csvfile.Text{}
 	r.head, r.hosts = head{}, infobloxHosts{} // They refer to the text.
 	r.leases = nil
+	r.remarkCounts()
+	return r.errUnfound(r.Columns)
+}
+
+// remarkCounts adds a remark for each count.
+func (r *Reader) remarkCounts() {
 	for _, c := range r.counts {
 		if c.n == 1 {
 			r.Remarks = append(r.Remarks, fmt.Sprintf("1 row %s: row %d", c.one, c.first))
@@ -221,7 +236,6 @@ func (r *Reader) Each(yield func(Row, *Layout) error) error {
 			r.Remarks = append(r.Remarks, fmt.Sprintf("%d rows %s; the first is row %d", c.n, c.many, c.first))
 		}
 	}
-	return r.errUnfound(r.Columns)
 }
 
 // isComment reports whether a row is commented out. The row of headings may also begin with #.
