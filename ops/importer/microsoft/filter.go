@@ -36,12 +36,6 @@ const (
 		`pkt.type != 'INFORMATION-REQUEST'`
 )
 
-// filtersParts and filterParts list the children of Filters and of a Filter.
-var (
-	filtersParts = map[string]elementResult{allowList: {}, denyList: {}, "Filter": {}}
-	filterParts  = map[string]elementResult{"List": {}, "MacAddress": {}, "Description": {}}
-)
-
 // filter is an entry of the allow list or the deny list.
 type filter struct {
 	at          importer.Place
@@ -53,7 +47,6 @@ type filter struct {
 // if they exceed a limit, because a part of a list would serve or refuse the wrong devices.
 func (t *translator) filters(c *config.Config) error {
 	e := t.root.get("Filters")
-	t.rest(e, filtersParts)
 	lists := t.filterLists(e)
 	names := blocklist.NamesIn(c)
 	allows := t.isEnabled(e.get(allowList), len(lists[allowList]))
@@ -83,7 +76,6 @@ func (t *translator) filterLists(e *element) map[string][]*element {
 	lists := map[string][]*element{}
 	for _, f := range t.root.all(e.name, "Filter") {
 		f.Element = "filter " + humanize.Abbreviate(f.get("MacAddress").text, 40)
-		t.rest(f, filterParts)
 		switch list := f.get("List").text; {
 		case strings.EqualFold(list, allowList):
 			lists[allowList] = append(lists[allowList], f)
@@ -102,7 +94,7 @@ func (t *translator) isEnabled(e *element, n int) bool {
 	switch {
 	case strings.EqualFold(e.text, "true"):
 		return true
-	case !isFalse(e) && (e.text != "" || n > 0):
+	case !strings.EqualFold(e.text, "false") && (e.text != "" || n > 0):
 		t.Say(e.Place, importer.Omitted, e.name+" is neither true nor false, so the list bars no device",
 			"correct the value")
 	case n > 0:

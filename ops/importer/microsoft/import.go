@@ -1,9 +1,12 @@
 package microsoft
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"maps"
+	"math"
+	"math/bits"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -29,30 +32,31 @@ func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error)
 		out:  &importer.Value{Place: root.Place, Form: importer.Object}, types: make(map[definitionKey]string),
 		networks: make(map[string]*importer.Value), classes: maps.Clone(standardClasses),
 		scopes: make(map[netip.Prefix]config.About), reserved: make(map[netip.Addr]config.About),
-		byTest: make(map[string]string), named: make(map[string]bool), standard: new(config.Config).Definitions(),
+		byTest: map[string]string{bootpTest: bootp, "(" + bootpTest + ")": bootp},
+		named:  map[string]bool{bootp: true}, standard: new(config.Config).Definitions(),
 	}
 	whole := importer.Place{} // Windows has no setting for these.
 	t.out.Set("authoritative", importer.NewTruth(whole, true))
 	t.out.Set("match-client-id", importer.NewTruth(whole, true))
 	t.lifetime(t.out, whole, 8*86400)
-	if attempts := root.get("ConflictDetectionAttempts"); attempts.text != "" && attempts.text != "0" {
+	if attempts := root.get("ConflictDetectionAttempts"); t.numberOf(attempts, 0) > 0 {
 		t.out.Set("ping-check", importer.NewTruth(attempts.Place, true))
 	}
 	for _, d := range root.all("OptionDefinitions", "OptionDefinition") {
 		t.definition(d)
 	}
 	for _, k := range root.all("Classes", "Class") {
-		t.classes[k.get("Type").text+" "+k.get("Name").text] = k.get("Data").text
+		t.classes[t.oneOf(k.get("Type"), "User", "Vendor")+" "+k.get("Name").text] = k.get("Data").text
 	}
-	t.policies(root, t.out)
+	t.scanBootOptions(root)
+	for _, r := range t.policies(root, t.out) {
+		t.Lose(importer.Range, r.at, "only the policy of a scope can have a range", "add a pool for the class")
+	}
 	t.options(root, t.out, "")
 	t.updates(root, t.out)
 	for _, s := range root.all("Scopes", "Scope") {
 		t.scope(s)
 	}
-	t.countBootFiles(root)
-	t.rest(server, serverParts)
-	t.rest(root, rootParts)
 	in := kea.Translate(t.out, checks...)
 	if in.TooLarge != nil {
 		return nil, in.TooLarge
@@ -60,6 +64,7 @@ func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error)
 	if err := t.filters(in.Config); err != nil {
 		return nil, err
 	}
+	t.rest(server)
 	in.Report, in.Reserved = t.Join(&in.Report, "Windows", nil), t.reserved
 	for i := range in.Config.Subnets {
 		in.Config.Subnets[i].About = t.scopes[in.Config.Subnets[i].Prefix]
@@ -82,25 +87,22 @@ type translator struct {
 	standard *option.Definitions
 	scopes   map[netip.Prefix]config.About // the name and description of each scope
 	reserved map[netip.Addr]config.About
-}
-
-func (t *translator) lifetime(obj *importer.Value, at importer.Place, seconds uint64) {
-	for _, key := range []string{"valid-lifetime", "min-valid-lifetime", "max-valid-lifetime"} {
-		obj.Set(key, importer.NewNumber(at, seconds))
-	}
+	// ofPolicies holds the values of the server's policies, and ofClasses the lease times of its classes.
+	ofPolicies, ofClasses []serverValue
+	// hasBootAddress is set if any value of option 66 is an address, and hasBootFile if any level has option 67.
+	hasBootAddress, hasBootFile bool
 }
 
 // scope translates a scope.
 func (t *translator) scope(e *element) {
 	id := e.get("ScopeId")
 	e.Element = "scope " + id.text
-	a, err := netip.ParseAddr(id.text)
-	mask, wrong := netip.ParseAddr(e.get("SubnetMask").text)
-	if err != nil || wrong != nil || !a.Is4() || !mask.Is4() {
+	prefix, ok := prefixOf(id.text, e.get("SubnetMask").text)
+	if !ok {
 		t.Lose(importer.Subnet, e.Place, "ScopeId or SubnetMask is missing or invalid", "correct the value")
 		return
 	}
-	if strings.EqualFold(e.get("State").text, "InActive") {
+	if t.oneOf(e.get("State"), "Active", "Inactive") == "Inactive" {
 		t.Lose(importer.Subnet, e.Place, "the scope is inactive",
 			"to serve it, activate the scope and export again")
 		t.Had(importer.Range, e.get("StartRange").Place, false)
@@ -109,40 +111,60 @@ func (t *translator) scope(e *element) {
 		}
 		return
 	}
-	bits := 0
-	for _, o := range mask.As4() {
-		for ; o&0x80 != 0; o <<= 1 {
-			bits++
-		}
-	}
-	prefix := netip.PrefixFrom(a, bits)
 	v := &importer.Value{Place: e.Place, Form: importer.Object}
 	v.Set("subnet", importer.NewText(e.Place, prefix.String()))
 	t.scopes[prefix.Masked()] = aboutOf(e)
-	if d := e.get("LeaseDuration"); d.text != "" {
-		d.Element = e.Element + ": LeaseDuration"
-		seconds, ok := duration(d.text)
-		if !ok {
-			t.Say(d.Place, importer.Omitted, d.text+" is not a duration such as 8.00:00:00", "correct the value")
-		} else {
-			t.lifetime(v, d.Place, seconds)
-		}
-	}
+	t.leaseDuration(e, v, "")
+	only := t.clientType(e, v)
 	var nobodys []importer.Span
 	for _, r := range e.all("Reservations", "Reservation") {
 		nobodys = append(nobodys, t.reservation(r, v)...)
 	}
 	ranges := t.policies(e, v)
+	repeat(t.ofPolicies, e, v)
 	t.options(e, v, "")
+	repeat(t.ofClasses, e, v)
 	t.updates(e, v)
-	t.pools(e, v, append(nobodys, t.exclusions(e)...), ranges)
+	t.pools(e, v, append(nobodys, t.exclusions(e)...), ranges, only)
 	if leases := e.all("Leases", "Lease"); len(leases) > 0 {
 		at := e.get("Leases").Place
 		at.Element = e.Element + ": leases"
 		t.Say(at, importer.Changed, "the file also contains leases", "import them with --leases")
+		e.get("Leases").useAll()
 	}
-	t.rest(e, scopeParts)
 	t.inNetwork(e.get("SuperScopeName")).Add("subnet4", v)
+}
+
+// prefixOf returns the prefix with an IPv4 address and a mask. ok is false if either is invalid.
+func prefixOf(address, mask string) (prefix netip.Prefix, ok bool) {
+	if !isIPv4(address) || !isIPv4(mask) {
+		return netip.Prefix{}, false
+	}
+	m := binary.BigEndian.Uint32(netip.MustParseAddr(mask).AsSlice())
+	ones := bits.LeadingZeros32(^m)
+	return netip.PrefixFrom(netip.MustParseAddr(address), ones), ones == bits.OnesCount32(m)
+}
+
+// clientType translates whether a scope serves DHCP clients, BOOTP clients or both. It returns the classes to
+// which all pools of the scope are restricted.
+func (t *translator) clientType(e *element, obj *importer.Value) []string {
+	kind, limit := e.get("Type"), e.get("MaxBootpClients")
+	kind.Element = e.Element + ": Type"
+	limit.Element = e.Element + ": MaxBootpClients"
+	serves := t.oneOf(kind, "Dhcp", "Bootp", "Both")
+	if serves == "Dhcp" {
+		return nil
+	}
+	most := t.numberOf(limit, math.MaxUint32)
+	obj.Set("dynamic-bootp", importer.NewTruth(kind.Place, most > 0))
+	if most > 0 && most < math.MaxUint32 {
+		t.Say(limit.Place, importer.Omitted, "the number of BOOTP clients is not limited",
+			"move bootp: {dynamic: on} from the subnet to a pool of that size")
+	}
+	if serves == "Bootp" {
+		return []string{bootp}
+	}
+	return nil
 }
 
 // aboutOf returns the name and the description of a scope or a reservation.
@@ -186,10 +208,13 @@ func duration(text string) (uint64, bool) {
 }
 
 // pools creates pools for the range of a scope and for the ranges of its policies, without the excluded
-// addresses. Clients of a policy with a range get no address outside that range.
-func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.Span, own []policyRange) {
+// addresses. Clients of a policy with a range get no address outside that range. All pools are restricted to
+// the classes in only.
+func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.Span, own []policyRange,
+	only []string,
+) {
 	first := e.get("StartRange")
-	if first.text == "" {
+	if first.text == "" && len(own) == 0 {
 		return
 	}
 	whole, err := config.ParseAddrRange(first.text + "-" + e.get("EndRange").text)
@@ -198,7 +223,7 @@ func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.S
 		return
 	}
 	taken := slices.Clone(nobodys)
-	var others []string
+	others := slices.Clone(only)
 	for _, r := range own {
 		taken = append(taken, importer.Span(r.AddrRange))
 		if name := "not-" + r.class; r.class != "" && !slices.Contains(others, name) {
@@ -211,7 +236,7 @@ func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.S
 	for _, r := range own {
 		if r.class != "" {
 			for _, part := range importer.Span(r.AddrRange).Without(nobodys) {
-				addPool(obj, r.at, part, []string{r.class})
+				addPool(obj, r.at, part, slices.Compact(append(slices.Clone(only), r.class)))
 			}
 		}
 	}
@@ -267,6 +292,10 @@ func (t *translator) reservation(e *element, in *importer.Value) (nobodys []impo
 		v.Set("hw-address", importer.NewText(e.Place, fmt.Sprintf("0x%x", shown)))
 	} else {
 		v.Set("client-id", importer.NewText(e.Place, fmt.Sprintf("0x%x", id)))
+	}
+	if kind := e.get("Type"); t.oneOf(kind, "Both", "Dhcp", "Bootp") == "Bootp" {
+		kind.Element = e.Element + ": Type"
+		t.Say(kind.Place, importer.Changed, "the device also gets the address if it asks with DHCP", "")
 	}
 	name, about := e.get("Name").text, aboutOf(e)
 	if at, err := netip.ParseAddr(a); err == nil {

@@ -63,6 +63,14 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 	t.remarks(at, flags)
 }
 
+// strayUpdates reports the option 81 of the level e, unless updates translates it.
+func (t *translator) strayUpdates(e, o *element) {
+	if e != t.root && e.name != "Scope" || optionOf(e, "81") != o {
+		t.SayFor(importer.ForOthers, o.Place, importer.Omitted, "DNS updates can only be set for a whole subnet",
+			"set ddns in the subnet")
+	}
+}
+
 // zone adds a forward zone, unless it already exists.
 func (t *translator) zone(at *element, name string, servers *element, flags uint64) {
 	all := t.out.Get("DhcpDdns")
@@ -122,8 +130,7 @@ func (t *translator) remarks(at *element, flags uint64) {
 // optionOf returns an option that applies to all clients of a server or scope, or nil if it is not set.
 func optionOf(e *element, code string) *element {
 	for _, o := range e.all("OptionValues", "OptionValue") {
-		if o.get("OptionId").text == code && o.get("VendorClass").text == "" && o.get("UserClass").text == "" &&
-			o.get("Value").text != "" {
+		if standardCode(o) == code && o.get("UserClass").text == "" && o.get("Value").text != "" {
 			return o
 		}
 	}

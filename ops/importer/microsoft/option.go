@@ -1,6 +1,7 @@
 package microsoft
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
@@ -40,7 +41,7 @@ func (t *translator) definition(e *element) {
 	v.Set("name", importer.NewText(e.Place, "option-"+key.code))
 	v.Set("code", importer.NewNumber(e.Place, code))
 	v.Set("type", importer.NewText(e.Place, keaType[kind]))
-	v.Set("array", importer.NewTruth(e.Place, e.get("MultiValued").text == "true" && keaType[kind] != "binary"))
+	v.Set("array", importer.NewTruth(e.Place, t.isOn(e.get("MultiValued"), false) && keaType[kind] != "binary"))
 	t.out.Add("option-def", v)
 }
 
@@ -76,54 +77,74 @@ func valueOf(kind string, values []string) (octets []byte, ok bool, err error) {
 	return octets, true, nil
 }
 
-// options translates the option values of one level. If policy is set, they apply only to its clients.
+// options translates the option values of the level e. If policy is set, they apply only to its clients.
 func (t *translator) options(e *element, obj *importer.Value, policy string) {
-	var forAll []*importer.Value
+	var forAll []*element
 	for _, o := range e.all("OptionValues", "OptionValue") {
 		o.Element = e.Element + ": option " + o.get("OptionId").text
-		v, guarded := t.option(o, policy)
+		if standardCode(o) == "81" {
+			t.strayUpdates(e, o)
+			continue
+		}
+		guard, err := t.guardOf(o, o.get("VendorClass").text, o.get("UserClass").text, policy)
 		switch {
-		case v == nil:
-		case guarded:
-			t.vendorOption(obj, v)
+		case err != nil:
+			t.Lose(importer.Option, o.Place, err.Error(), "write a class, and set the option in it")
+		case guard == "":
+			forAll = append(forAll, o)
 		default:
-			forAll = append(forAll, v)
+			t.setForClass(e, obj, sentCode(o), func(to *importer.Value) { t.setOption(e, o, to, guard) })
 		}
 	}
-	for _, v := range forAll { // These come after the class-specific values, because the first match wins.
+	for _, o := range forAll { // These come after the class-specific values, because the first match wins.
+		t.setOption(e, o, obj, "")
+	}
+}
+
+// setOption adds one value of the level e to obj.
+func (t *translator) setOption(e, o *element, obj *importer.Value, guard string) {
+	switch standardCode(o) {
+	case "51":
+		t.leaseOption(e, o, obj, guard)
+		return
+	case "58", "59":
+		t.timer(o, obj, guard)
+		return
+	case "66":
+		t.bootServer(e, o, obj, guard)
+	}
+	switch v := t.option(o, guard); {
+	case v == nil:
+	case guard != "":
+		t.vendorOption(obj, v)
+	default:
 		obj.Add("option-data", v)
 	}
 }
 
-// option translates one value. It returns nil if the value is not imported or not needed.
-func (t *translator) option(o *element, policy string) (v *importer.Value, guarded bool) {
-	code, vendor, user := o.get("OptionId").text, o.get("VendorClass").text, o.get("UserClass").text
+// sentCode returns the code of the option in which a value is sent.
+func sentCode(o *element) string { return cmp.Or(standardCode(o), "43") }
+
+// standardCode returns the code of an option value, or "" if the code belongs to a vendor class.
+func standardCode(o *element) string {
+	if o.get("VendorClass").text != "" {
+		return ""
+	}
+	return o.get("OptionId").text
+}
+
+// option translates one value for the clients of the class guard, or for all clients if guard is empty. It
+// returns nil if the value is not imported.
+func (t *translator) option(o *element, guard string) *importer.Value {
+	code, vendor := o.get("OptionId").text, o.get("VendorClass").text
 	number, err := strconv.ParseUint(code, 10, 8)
 	if err != nil {
 		t.Lose(importer.Option, o.Place, "OptionId is not an option code", "correct the value")
-		return nil, false
-	}
-	if code == "51" && vendor == "" {
-		t.Say(o.Place, importer.Imported, "the lease time of the scope is used", "")
-		return nil, false
-	}
-	if code == "81" && vendor == "" { // updates translates option 81 of a server or scope.
-		if policy != "" || !strings.HasPrefix(o.Element, "scope ") && !strings.HasPrefix(o.Element, "IPv4") {
-			t.SayFor(importer.ForOthers, o.Place, importer.Omitted, "DNS updates can only be set for a whole subnet",
-				"set ddns in the subnet")
-		}
-		return nil, false
-	}
-	guard, err := t.guardOf(o, vendor, user, policy)
-	if err != nil {
-		t.Lose(importer.Option, o.Place, err.Error(), "write a class, and set the option in it")
-		return nil, false
+		return nil
 	}
 	var values []string
-	for _, v := range o.items {
-		if v.name == "Value" {
-			values = append(values, v.text)
-		}
+	for _, v := range o.each("Value") {
+		values = append(values, v.text)
 	}
 	octets, known, err := valueOf(t.types[definitionKey{vendor, code}], values)
 	if err == nil && vendor != "" && (!known || len(octets) > 255) {
@@ -131,18 +152,13 @@ func (t *translator) option(o *element, policy string) (v *importer.Value, guard
 	}
 	if err != nil {
 		t.Lose(importer.Option, o.Place, err.Error(), "correct the value, or set the option by hand")
-		return nil, false
-	}
-	if _, files := t.Came(importer.BootFile); code == "66" && vendor == "" && files > 0 {
-		t.SayFor(importer.ForBootFiles, o.Place, importer.Changed, "the server is sent only as option 66, but PXE "+
-			"firmware reads the header field",
-			"if machines boot from this server, also set next-server to its address")
+		return nil
 	}
 	if vendor != "" { // Options of a vendor class are encapsulated in option 43.
 		octets = append([]byte{uint8(number), uint8(len(octets))}, octets...)
 		number = 43
 	}
-	v = &importer.Value{Place: o.Place, Form: importer.Object}
+	v := &importer.Value{Place: o.Place, Form: importer.Object}
 	v.Set("code", importer.NewNumber(o.Place, number))
 	if guard != "" {
 		v.Set("client-classes", &importer.Value{
@@ -150,7 +166,7 @@ func (t *translator) option(o *element, policy string) (v *importer.Value, guard
 		})
 	}
 	t.setData(v, code, octets, known, values)
-	return v, guard != ""
+	return v
 }
 
 // setData sets the value of an option: as octets, or as text if the export does not define the option.
@@ -187,15 +203,4 @@ func (t *translator) vendorOption(obj, v *importer.Value) {
 func (t *translator) binary(code string) bool {
 	def, err := t.standard.Find(code)
 	return err == nil && len(def.Type.Fields) == 1 && def.Type.Fields[0].Kind == option.Hex
-}
-
-// countBootFiles records every value of option 67 in e, so that those of omitted scopes and policies count
-// too. Package kea marks the values that it imports.
-func (t *translator) countBootFiles(e *element) {
-	if e.name == "OptionValue" && e.get("OptionId").text == "67" && e.get("VendorClass").text == "" {
-		t.Had(importer.BootFile, e.Place, false)
-	}
-	for _, i := range e.items {
-		t.countBootFiles(i)
-	}
 }

@@ -19,27 +19,42 @@ type element struct {
 	name  string
 	text  string
 	items []*element
+	used  bool // the element was looked up, or needs no translation; rest reports all others
 }
 
-// get returns the first child of e with the given name, or an empty element if there is none.
+// get returns the first child of e with the given name, or an empty element if there is none. Like
+// each and all, it marks its result as used.
 func (e *element) get(name string) *element {
 	for _, i := range e.items {
 		if i.name == name {
+			i.used = true
 			return i
 		}
 	}
 	return &element{Place: e.Place, name: name}
 }
 
-// all returns the elements with the given name inside e's child in.
-func (e *element) all(in, name string) []*element {
+// each returns the children of e with the given name.
+func (e *element) each(name string) []*element {
 	var out []*element
-	for _, i := range e.get(in).items {
+	for _, i := range e.items {
 		if i.name == name {
+			i.used = true
 			out = append(out, i)
 		}
 	}
 	return out
+}
+
+// all returns the elements with the given name inside e's child in.
+func (e *element) all(in, name string) []*element { return e.get(in).each(name) }
+
+// useAll marks e and its descendants as used.
+func (e *element) useAll() {
+	e.used = true
+	for _, i := range e.items {
+		i.useAll()
+	}
 }
 
 // parse reads the file and returns its DHCPServer element, which contains IPv4.

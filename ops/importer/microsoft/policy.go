@@ -5,15 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"port67/ops/importer"
 	"port67/storage/config"
 )
 
-// bootpClass is the user class to which Windows assigns BOOTP clients.
-const bootpClass = "Default BOOTP Class"
+// Windows assigns BOOTP clients to a user class with the data bootpData. The name of that class depends on
+// the language of the server. Kea's format has the built-in class bootp for these clients.
+const (
+	bootpData = "BOOTP.Microsoft"
+	bootp     = "BOOTP"
+	bootpTest = "member('BOOTP')"
+)
 
 // standardClasses holds the data of the classes that every Windows server has, by type and name.
 var standardClasses = map[string]string{
@@ -21,6 +25,7 @@ var standardClasses = map[string]string{
 	"Vendor Microsoft Windows 98 Options":          "0x4d534654203938",
 	"Vendor Microsoft Options":                     "0x4d534654",
 	"User Default Routing and Remote Access Class": "0x525241532e4d6963726f736f6674",
+	"User Default BOOTP Class":                     "0x424f4f54502e4d6963726f736f6674",
 }
 
 // anyWindows is the vendor class data of all Windows clients, which append a version to it.
@@ -29,13 +34,13 @@ const anyWindows = "MSFT"
 // classTest returns the test for a vendor class or user class that the export defines. A * after the name
 // also matches clients whose value only starts with the class data.
 func (t *translator) classTest(kind, name string) (string, error) {
-	if kind == "User" && name == bootpClass {
-		return "member('BOOTP')", nil
-	}
 	name, more := strings.CutSuffix(name, "*")
 	data, ok := octetsOf(t.classes[kind+" "+name])
 	if !ok {
 		return "", fmt.Errorf("the export does not define the %s class %s", strings.ToLower(kind), name)
+	}
+	if kind == "User" && string(data) == bootpData {
+		return bootpTest, nil
 	}
 	code := map[string]int{"Vendor": 60, "User": 77}[kind]
 	if more || string(data) == anyWindows {
@@ -109,8 +114,8 @@ func (t *translator) condition(e *element, name string) ([]string, error) {
 			out, values = append(out, test), nil
 		}
 	}
-	for _, i := range e.items {
-		if i.name != name || i.text == "" {
+	for _, i := range e.each(name) {
+		if i.text == "" {
 			continue
 		}
 		if word := strings.ToUpper(i.text); word == "EQ" || word == "NE" {
@@ -177,7 +182,7 @@ func (t *translator) policyTest(e *element) (string, error) {
 		return "", errors.New("the policy has no condition")
 	}
 	by := " or "
-	if strings.EqualFold(e.get("Condition").text, "and") {
+	if t.oneOf(e.get("Condition"), "OR", "AND") == "AND" {
 		by = " and "
 	}
 	return strings.Join(all, by), nil
@@ -195,18 +200,16 @@ type policyRange struct {
 // added to obj in the order in which Windows processes the policies.
 func (t *translator) policies(e *element, obj *importer.Value) []policyRange {
 	list := e.all("Policies", "Policy")
-	order := func(p *element) int {
-		n, err := strconv.Atoi(p.get("ProcessingOrder").text)
-		if err != nil {
-			return len(list)
-		}
-		return n
+	order := make(map[*element]uint64)
+	for _, p := range list {
+		order[p] = t.numberOf(p.get("ProcessingOrder"), uint64(len(list)))
 	}
-	slices.SortStableFunc(list, func(a, b *element) int { return cmp.Compare(order(a), order(b)) })
+	slices.SortStableFunc(list, func(a, b *element) int { return cmp.Compare(order[a], order[b]) })
+	active := t.isOn(e.get("ActivatePolicies"), true)
 	var out []policyRange
 	for _, p := range list {
 		p.Element = e.Element + ": policy " + p.get("Name").text
-		out = append(out, t.policy(p, obj, !isFalse(e.get("ActivatePolicies")) && !isFalse(p.get("Enabled")))...)
+		out = append(out, t.policy(p, obj, t.isOn(p.get("Enabled"), true) && active)...)
 	}
 	return out
 }
@@ -223,9 +226,9 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []poli
 		x.Element = p.Element + ": range"
 		ranges = append(ranges, policyRange{AddrRange: r, at: x.Place})
 	}
-	duration := p.get("LeaseDuration")
-	if len(ranges) == 0 && duration.text == "" && onlyLeaseTime(p) {
-		t.Say(p.Place, importer.Imported, "the policy has no settings of its own", "")
+	if len(ranges) == 0 && isIdle(p, counts) {
+		t.Say(p.Place, importer.Imported, "the policy changes no answer", "")
+		p.useAll()
 		return nil
 	}
 	test, err := t.policyTest(p)
@@ -244,11 +247,14 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []poli
 		return ranges
 	}
 	_, shared := t.byTest[test]
-	t.Had(importer.Class, p.Place, shared) // A successful import of a new class overrides this.
 	name := t.class(p.Place, p.get("Name").text, test)
+	if name != bootp {
+		t.Had(importer.Class, p.Place, shared) // A successful import of a new class overrides this.
+	}
 	for i := range ranges {
 		ranges[i].class = name
 	}
+	t.setForClass(p, obj, "51", func(to *importer.Value) { t.leaseDuration(p, to, name) })
 	t.options(p, obj, name)
 	if suffix := p.get("DnsSuffix"); suffix.text != "" {
 		suffix.Element = p.Element + ": DnsSuffix"
@@ -256,34 +262,14 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []poli
 			"all clients of a subnet have their names in the same domain",
 			"give these clients a subnet of their own, with ddns: {domain: "+suffix.text+"}")
 	}
-	if duration.text != "" {
-		t.leaseOfPolicy(duration, obj, name)
-	}
 	return ranges
 }
 
-// leaseOfPolicy sets the lease time for the clients of a policy.
-func (t *translator) leaseOfPolicy(d *element, obj *importer.Value, name string) {
-	seconds, ok := duration(d.text)
-	if !ok {
-		t.Say(d.Place, importer.Omitted, d.text+" is not a duration such as 8.00:00:00", "correct the value")
-		return
+// isIdle reports whether a policy sets nothing, or is disabled and sets only a lease time.
+func isIdle(p *element, enabled bool) bool {
+	options := p.all("OptionValues", "OptionValue")
+	if !enabled {
+		return !slices.ContainsFunc(options, func(o *element) bool { return standardCode(o) != "51" })
 	}
-	v := &importer.Value{Place: d.Place, Form: importer.Object}
-	v.Add("client-classes", importer.NewText(d.Place, name))
-	t.lifetime(v, d.Place, seconds)
-	obj.Add("by-class", v)
+	return len(options) == 0 && p.get("LeaseDuration").text == "" && p.get("DnsSuffix").text == ""
 }
-
-// onlyLeaseTime reports whether a policy sets no option except the lease time, like the BOOTP policy that
-// every scope has.
-func onlyLeaseTime(p *element) bool {
-	for _, o := range p.all("OptionValues", "OptionValue") {
-		if o.get("OptionId").text != "51" || o.get("VendorClass").text != "" {
-			return false
-		}
-	}
-	return true
-}
-
-func isFalse(e *element) bool { return strings.EqualFold(e.text, "false") }

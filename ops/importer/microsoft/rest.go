@@ -1,7 +1,7 @@
 package microsoft
 
 import (
-	"strconv"
+	"strings"
 
 	"port67/ops/importer"
 )
@@ -22,46 +22,68 @@ const (
 	toNames = "to enable DNS updates, set ddns and ddns-zones: " + howTo
 )
 
-// serverParts, rootParts and scopeParts list the children of DHCPServer, IPv4 and a scope.
-var (
-	serverParts = map[string]elementResult{
-		"MajorVersion": {}, "MinorVersion": {}, "IPv4": {},
-		"IPv6": {why: "the DHCPv6 settings of Windows are not converted",
-			todo: "configure DHCPv6 by hand: see docs/operations/ipv6.md"},
-	}
-	rootParts = map[string]elementResult{
-		"Classes": {}, "OptionDefinitions": {}, "OptionValues": {}, "Policies": {}, "Scopes": {}, "Filters": {},
-		"ActivatePolicies": {}, "NapEnabled": {}, "NpsUnreachableAction": {}, "SuperScopes": {},
-		"ConflictDetectionAttempts": {},
-		"DnsSettings":               aside(noDNS, toNames), "DnsSetting": aside(noDNS, toNames),
-		"MulticastScopes": {why: "multicast scopes (RFC 2730) are not supported"},
-		"Failover":        aside("failover is not needed: every node of the cluster serves all clients", ""),
-	}
-	scopeParts = map[string]elementResult{
-		"ScopeId": {}, "Name": {}, "Description": {}, "SubnetMask": {}, "StartRange": {}, "EndRange": {},
-		"LeaseDuration": {}, "State": {}, "Type": {}, "MaxBootpClients": {}, "NapEnable": {}, "NapProfile": {},
-		"ActivatePolicies": {}, "SuperScopeName": {}, "ExclusionRanges": {}, "Policies": {}, "OptionValues": {},
-		"Reservations": {}, "Leases": {}, "IPRanges": {},
-		"Delay": aside("replies are not delayed",
-			"no delay is needed, because the cluster decides which node answers"),
-		"DnsSettings": aside(noDNS, toNames), "DnsSetting": aside(noDNS, toNames),
-	}
-)
+// noNAP is the entry for Network Access Protection, which isolates computers that fail a health check.
+var noNAP = elementResult{
+	why: "Network Access Protection is not supported, so all clients get full access", todo: "use 802.1X",
+}
 
-// rest reports the children of e that were not translated.
-func (t *translator) rest(e *element, parts map[string]elementResult) {
-	for _, i := range e.items {
-		p, known := parts[i.name]
-		if number, err := strconv.Atoi(i.text); !known && len(i.items) == 0 && i.text == "" ||
-			known && p.why == "" || err == nil && number == 0 {
-			continue
+// untranslated holds the known elements that the translation does not use, or not always, by parent and name.
+var untranslated = map[string]elementResult{
+	"DHCPServer/MajorVersion": {}, "DHCPServer/MinorVersion": {},
+	"DHCPServer/IPv6": {why: "the DHCPv6 settings of Windows are not converted",
+		todo: "configure DHCPv6 by hand: see docs/operations/ipv6.md"},
+
+	"IPv4/NapEnabled": noNAP, "IPv4/NpsUnreachableAction": {}, "Scope/NapEnable": noNAP, "Scope/NapProfile": {},
+	"IPv4/DnsSettings": aside(noDNS, toNames), "IPv4/DnsSetting": aside(noDNS, toNames),
+	"Scope/DnsSettings": aside(noDNS, toNames), "Scope/DnsSetting": aside(noDNS, toNames),
+	"IPv4/MulticastScopes": {why: "multicast scopes (RFC 2730) are not supported"},
+	"IPv4/Failover":        aside("failover is not needed: every node of the cluster serves all clients", ""),
+	"Scope/Delay": aside("replies are not delayed",
+		"no delay is needed, because the cluster decides which node answers"),
+
+	"Class/Description": {}, "Policy/Description": {},
+	"Filter/Description":    {},
+	"OptionDefinition/Name": {}, "OptionDefinition/Description": {}, "OptionDefinition/DefaultValue": {},
+	"OptionDefinition/MultiValued": {},
+}
+
+// rest reports every element of the export that is not used, and that is not a part of an omitted element.
+func (t *translator) rest(server *element) {
+	omitted := make(map[[2]int]bool)
+	for _, e := range t.Entries {
+		if e.Verdict == importer.Omitted {
+			omitted[[2]int{e.Line, e.Column}] = true
 		}
-		if e.name == "Scope" {
-			i.Element = e.Element + ": " + i.name
+	}
+	var visit func(e *element, within string)
+	visit = func(e *element, within string) {
+		if e.Element != e.name {
+			within = e.Element + ": "
 		}
-		if !known {
-			p = elementResult{why: "the importer does not know this element", todo: "check whether you need it"}
+		for _, i := range e.items {
+			switch {
+			case omitted[[2]int{i.Line, i.Column}]:
+			case i.used:
+				visit(i, within)
+			case len(i.items) > 0 || !isOff(i.text):
+				i.Element = within + i.name
+				t.unused(e, i)
+			}
 		}
-		t.SayFor(p.concern, i.Place, importer.Omitted, p.why, p.todo)
+	}
+	visit(server, "")
+}
+
+// isOff reports whether a value turns nothing on.
+func isOff(text string) bool { return text == "" || text == "0" || strings.EqualFold(text, "false") }
+
+// unused reports the child e of parent, unless the child means nothing to clients.
+func (t *translator) unused(parent, e *element) {
+	result, known := untranslated[parent.name+"/"+e.name]
+	if !known {
+		result = elementResult{why: "the importer does not use this element", todo: "check whether you need it"}
+	}
+	if result.why != "" {
+		t.SayFor(result.concern, e.Place, importer.Omitted, result.why, result.todo)
 	}
 }
