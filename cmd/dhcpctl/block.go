@@ -2,12 +2,10 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/status"
 
 	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
@@ -113,9 +111,6 @@ func blockTable(inv *invocation.Invocation, c *cobra.Command, e *configchange.Fl
 		return fmt.Errorf("%s: the file is empty: add one row for each device", file)
 	}
 	draft, err := draftBlocks(inv, c, &adminv1.DraftDeviceBlockRequest{Table: table, Reason: reason})
-	if strings.HasPrefix(status.Convert(err).Message(), "device: missing") { // The node has dropped the table.
-		return errors.New("the node's release cannot read a table of blocks: use a node that has been upgraded")
-	}
 	if err != nil {
 		return err
 	}

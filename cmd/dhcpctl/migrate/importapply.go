@@ -23,7 +23,7 @@ const closedClass = "closed-until-the-leases-are-imported"
 func applyWithLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *importer.Leases,
 ) error {
 	if !inv.Yes {
-		k.edit.Amend = func(d *adminv1.DiffConfigResponse) error { return addUndoneEdits(inv, c, k.source, d) }
+		k.edit.Amend = func(d *adminv1.DiffConfigResponse) error { return addUndoneEdits(inv, c, k, d) }
 	}
 	if len(k.leases) > 0 {
 		k.edit.Before = func(revision uint64) (uint64, error) {

@@ -44,11 +44,11 @@ func statedChecksum(source string) string {
 }
 
 // isUneditedImport reports whether a text is as an import has written it. Release 1.0.0 has written no
-// checksum, so its texts count as edited only if no import could have written them. d is the preview of the
-// next import.
-func isUneditedImport(source string, d *adminv1.DiffConfigResponse) bool {
+// checksum, so its texts count as edited only if no import could have written them. imported is as in
+// withoutKept.
+func isUneditedImport(source string, imported map[string]bool) bool {
 	if stated := statedChecksum(source); stated != "" {
-		return stated == checksumOf(source) || stated == checksumOf(withoutKept(source, d))
+		return stated == checksumOf(source) || stated == checksumOf(withoutKept(source, imported))
 	}
 	if !strings.Contains(source, configfile.ImportedBegins) || strings.Contains(source, " service-address:") {
 		return false
@@ -63,9 +63,9 @@ func isUneditedImport(source string, d *adminv1.DiffConfigResponse) bool {
 }
 
 // withoutKept returns a text in the importer's layout without the reservations and blocks that a node has
-// inserted because commands have added them. A block that d removes is not one of these. It returns the text
-// itself if it has no such element.
-func withoutKept(source string, d *adminv1.DiffConfigResponse) string {
+// inserted because commands have added them. imported is a result of importedPaths. It returns the text itself
+// if it has no such element.
+func withoutKept(source string, imported map[string]bool) string {
 	if !strings.Contains(source, "keep:") && !strings.Contains(source, blocklist.Prefix) {
 		return source
 	}
@@ -74,9 +74,7 @@ func withoutKept(source string, d *adminv1.DiffConfigResponse) string {
 		return source
 	}
 	c.Classes = slices.DeleteFunc(c.Classes, func(k config.Class) bool {
-		at := config.Step{Kind: config.StepClass, Name: k.Name}
-		isChanged := func(change *adminv1.Change) bool { return change.GetPath() == at.String() }
-		return blocklist.Is(&k) && !slices.ContainsFunc(d.GetChanges(), isChanged)
+		return blocklist.Is(&k) && !imported[classPath(k.Name)]
 	})
 	isKept := func(r config.Reservation) bool { return r.Keep }
 	c.Reservations = slices.DeleteFunc(c.Reservations, isKept)
@@ -90,13 +88,29 @@ func withoutKept(source string, d *adminv1.DiffConfigResponse) string {
 	return string(written)
 }
 
+// importedPaths returns the paths of the classes of next, the next import, and of all that its preview d
+// changes. A node has inserted no block with such a path.
+func importedPaths(next *config.Config, d *adminv1.DiffConfigResponse) map[string]bool {
+	paths := make(map[string]bool)
+	for i := range next.Classes {
+		paths[classPath(next.Classes[i].Name)] = true
+	}
+	for _, change := range d.GetChanges() {
+		paths[change.GetPath()] = true
+	}
+	return paths
+}
+
+func classPath(name string) string { return (&config.Step{Kind: config.StepClass, Name: name}).String() }
+
 // resorted matches the lists whose order changes when a text is decoded.
 var resorted = regexp.MustCompile(`(always|never)-send6?: \[.*?\]`)
 
 // addUndoneEdits adds the changes that may undo edits of an imported file, or what sync has written, to d,
-// the preview of the import of source.
-func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, source string,
+// the preview of the import k.
+func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, k *importJob,
 	d *adminv1.DiffConfigResponse) error {
+	source := k.source
 	if len(d.GetChanges()) == 0 || d.GetRevision() == 0 {
 		return nil
 	}
@@ -107,7 +121,7 @@ func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, source string,
 	what := "settings from dhcpctl sync"
 	if !strings.Contains(current.GetSource(), syncedBegins) {
 		what = "edits"
-		edited, err := hasUnlistedEdits(inv, c, current, d)
+		edited, err := hasUnlistedEdits(inv, c, current, d, importedPaths(k.made, d))
 		if err != nil || !edited {
 			return err
 		}
@@ -132,14 +146,14 @@ func revisionLike(inv *invocation.Invocation, c *cobra.Command, revision uint64,
 // hasUnlistedEdits reports whether the current revision may have edits of a converted text that d does not
 // list.
 func hasUnlistedEdits(inv *invocation.Invocation, c *cobra.Command, current *adminv1.Revision,
-	d *adminv1.DiffConfigResponse,
+	d *adminv1.DiffConfigResponse, imported map[string]bool,
 ) (bool, error) {
-	if isUneditedImport(current.GetSource(), d) {
+	if isUneditedImport(current.GetSource(), imported) {
 		return false, nil
 	}
 	if revision := d.GetBaseRevision(); revision != 0 && revision != d.GetRevision() {
 		base, err := revisionLike(inv, c, revision, current.GetSource())
-		if err != nil || isUneditedImport(base.GetSource(), d) { // The cluster has listed all later edits.
+		if err != nil || isUneditedImport(base.GetSource(), imported) { // The cluster has listed all later edits.
 			return false, err
 		}
 	}

@@ -35,6 +35,7 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 				howTo)
 		return
 	case at == nil:
+		t.inheritedUpdates(e, obj)
 		return
 	}
 	at.Element = e.Element + ": DNS updates"
@@ -57,11 +58,27 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 			"set ddns and ddns-zones: "+howTo)
 		return
 	}
-	name := strings.ToLower(strings.Trim(domain.get("Value").text, "."))
-	obj.Set("dns-domain", importer.NewText(at.Place, name))
-	t.zone(at, name, servers, flags)
+	obj.Set("dns-domain", importer.NewText(at.Place, domainIn(domain)))
+	t.zone(at, domainIn(domain), servers, flags)
 	t.remarks(at, flags)
 }
+
+// inheritedUpdates translates the domain of a scope that inherits the DNS updates of the server.
+func (t *translator) inheritedUpdates(e *element, obj *importer.Value) {
+	inherited, domain, usual := optionOf(t.root, "81"), optionOf(e, "15"), optionOf(t.root, "15")
+	servers := cmp.Or(optionOf(e, "6"), optionOf(t.root, "6"))
+	if inherited == nil || domain == nil || servers == nil || usual != nil && domainIn(usual) == domainIn(domain) {
+		return
+	}
+	flags, _ := strconv.ParseUint(inherited.get("Value").text, 0, 32) // The server's level reports an error.
+	if flags&updatesOn != 0 {
+		obj.Set("dns-domain", importer.NewText(domain.Place, domainIn(domain)))
+		t.zone(inherited, domainIn(domain), servers, flags)
+	}
+}
+
+// domainIn returns the value of option 15 in the form of a zone's name.
+func domainIn(o *element) string { return strings.ToLower(strings.Trim(o.get("Value").text, ".")) }
 
 // strayUpdates reports the option 81 of the level e, unless updates translates it.
 func (t *translator) strayUpdates(e, o *element) {
