@@ -31,13 +31,18 @@ func TestWriteLeaseTable_NoFormula(t *testing.T) {
 }
 
 func TestNumberSubnets(t *testing.T) {
+	p := netip.MustParsePrefix
 	var subnets []*config.CompiledSubnet
-	for i, prefix := range []string{"10.67.1.0/24", "10.67.2.0/24", "10.67.3.0/24", "2001:db8::/64"} {
-		s := config.Subnet{Prefix: netip.MustParsePrefix(prefix), KeaID: []uint32{0, 1, 70, 2}[i]}
-		subnets = append(subnets, &config.CompiledSubnet{Subnet: &s})
+	for _, prefix := range []string{"10.67.1.0/24", "10.67.2.0/24", "10.67.3.0/24", "2001:db8::/64", "2001:db8:1::/64"} {
+		subnets = append(subnets, &config.CompiledSubnet{Subnet: &config.Subnet{Prefix: p(prefix)}})
 	}
-	want := map[string]uint32{"10.67.1.0/24": 2, "10.67.2.0/24": 1, "10.67.3.0/24": 70}
-	if got := numberSubnets(subnets); !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	known := map[netip.Prefix]uint32{p("10.67.2.0/24"): 1, p("10.67.3.0/24"): 70, p("2001:db8::/64"): 2}
+	for ipv6, want := range map[bool]map[netip.Prefix]uint32{
+		false: {p("10.67.1.0/24"): 2, p("10.67.2.0/24"): 1, p("10.67.3.0/24"): 70, {}: 3},
+		true:  {p("2001:db8::/64"): 2, p("2001:db8:1::/64"): 1, {}: 3},
+	} {
+		if got := numberSubnets(subnets, known, ipv6); !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
 	}
 }

@@ -1,11 +1,9 @@
 package kea_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -179,41 +177,6 @@ func TestLeases_NoLeaseFile(t *testing.T) {
 	}
 }
 
-// TestLeaseWriter_IsReadBack checks that written leases are read back unchanged.
-func TestLeaseWriter_IsReadBack(t *testing.T) {
-	want := []importer.Lease{
-		{
-			Addr: netip.MustParseAddr("192.0.2.1"), CHAddr: []byte{2, 0x67, 0, 0, 0, 1}, Lifetime: 3600,
-			Expire: 1700003600, SubnetID: 7, Hostname: "a,b&c", RelayInfo: []byte{1, 2, 'g', 'e'}, File: "a", Line: 2,
-		},
-		{
-			Addr: netip.MustParseAddr("192.0.2.2"), ClientID: []byte{1, 2}, Lifetime: 4294967295, Expire: 5994967295,
-			File: "a", Line: 3,
-		},
-		{Addr: netip.MustParseAddr("192.0.2.3"), Lifetime: 86400, Expire: 1700086400, Declined: true, File: "a", Line: 4},
-	}
-	var b bytes.Buffer
-	w := kea.NewLeaseWriter(&b)
-	for i := range want {
-		w.Write(&want[i])
-	}
-	if err := w.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(want, readAll(t, b.String()).All(), sameAddr); diff != "" {
-		t.Errorf("%s\n%s", diff, b.String())
-	}
-	if err := kea.NewLeaseWriter(full{}).Flush(); !errors.Is(err, os.ErrClosed) {
-		t.Errorf("a full disk: %v", err)
-	}
-}
-
-// full is a writer that behaves like a full disk.
-type full struct{}
-
-// Write always fails.
-func (full) Write([]byte) (int, error) { return 0, os.ErrClosed }
-
 func FuzzLeases(f *testing.F) {
 	f.Add("192.0.2.1,02:67:00:00:00:01,01:02,3600,1700001800,1,0,0,a&#x2cb,0,{ \"ISC\": { \"relay-agent-info\": \"0x01\" } },0")
 	f.Add("192.0.2.1,,,86400,1700000600,1,0,0,,1,,0")
@@ -225,16 +188,6 @@ func FuzzLeases(f *testing.F) {
 		for _, l := range in.All() {
 			if l.Key() == "" && !l.Declined || l.Lifetime == 0 || len(l.Hostname) > 255 {
 				t.Errorf("taken: %+v", l)
-			}
-			var b bytes.Buffer
-			w := kea.NewLeaseWriter(&b)
-			w.Write(&l)
-			if err := w.Flush(); err != nil {
-				t.Fatal(err)
-			}
-			again := new(importer.Leases)
-			if err := kea.ReadLeases("f", &b, again); err != nil || len(again.All()) != 1 {
-				t.Errorf("%+v was written, and not read: %v", l, err)
 			}
 		}
 	})

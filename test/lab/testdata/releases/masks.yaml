@@ -90,10 +90,10 @@
 - why: Kea's lifetime of a stored lease includes the time for which the copy was stopped.
   question: '^kea[46] lease'
   path: '/(valid|preferred)-lft$'
-- why: The export has the same lifetimes, which are 43200 s for a booking and 44283 s for a quarantine, plus the stop.
+- why: An exported lease ends after its grace period. In the last release, it ends with its booking.
   question: 'export kea leases'
   path: '^/out/\d+$'
-  part: ',(432|44[23])\d\d,'
+  part: ',\d+,\d{10},'
 - why: Ages grow with the clock.
   path: '/(age|check_age|last_message|uptime|reload|cluster_clock|SEEN|LAST MESSAGE|entries/[^/]+/duration)$|^/port67_cluster_time_seconds'
 - why: These sentences contain an age.
