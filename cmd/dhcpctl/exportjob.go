@@ -25,8 +25,9 @@ const exportHelp = `
 A lease ends at the time from which the cluster would give its address to another client.
 So released and declined addresses are exported too, and so are leases in their grace
 period. Remove the subnets from the configuration first, so that no node grants a lease
-after the export. The exit code is 1 if the format cannot hold a running lease; the other
-leases are written nevertheless.`
+after the export. Do not export a subnet that the old server already serves, because its
+own leases are newer. The exit code is 1 if the format cannot hold a running lease; the
+other leases are written nevertheless.`
 
 // exportJob is an export of leases to another DHCP server.
 type exportJob struct {
@@ -116,7 +117,7 @@ func (j *exportJob) selects(l *exporter.Lease, listed *adminv1.Lease, only *pref
 		return false
 	case len(j.only) > 0 && !only.selects(l):
 		if !served {
-			j.skipped.Add(l, "outside --subnet, although the cluster does not serve the subnet either")
+			j.skipped.Add(l, "outside --subnet, and not served by the cluster: another server must have them")
 		}
 		return false
 	}

@@ -127,7 +127,11 @@ func (m *move) moveIn(w *wave, cluster, old []*wave) {
 	}
 	m.restartOld(old...)
 	for i, name := range m.files {
-		m.dhcpctl(append([]string{"import", m.name, "--leases", m.path(name + ".copy")}, m.subnetFlags(w, i)...)...)
+		args := append([]string{"import", m.name, "--leases", m.path(name + ".copy")}, m.subnetFlags(w, i)...)
+		if i > 0 { // The cluster does not yet know which prefixes the subnet delegates.
+			args = append(args, "--subnet", w.expand("2001:db8:$00::/54"))
+		}
+		m.dhcpctl(args...)
 	}
 	m.dhcpctl("config", "apply", "--yes", m.write("dhcp.yaml", m.config(cluster...)))
 	m.addSleepers(w)
