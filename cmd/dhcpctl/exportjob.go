@@ -59,7 +59,7 @@ func (j *exportJob) command(c *cobra.Command, write func(io.Writer) error) *cobr
 		return j.summarize()
 	}
 	c.Flags().StringVar(&j.out, "out", "", "write to this new file (default: standard output)")
-	c.Flags().StringArrayVar(&j.only, "subnet", nil,
+	c.Flags().StringSliceVar(&j.only, "subnet", nil,
 		"only addresses in this prefix, and the prefixes that its subnets delegate; can be repeated")
 	return j.inv.Reads(c)
 }
