@@ -37,7 +37,7 @@ type Conflict string
 const (
 	ConflictNewest    Conflict = "newest"    // names with a DHCID, written by any DHCP server
 	ConflictFirst     Conflict = "first"     // names with the client's own DHCID
-	ConflictOverwrite Conflict = "overwrite" // all names
+	ConflictOverwrite Conflict = "overwrite" // names whose addresses are in pools or reserved
 )
 
 // Zone is one zone on DNS servers into which the cluster writes names.
@@ -371,8 +371,8 @@ var zoneKeys = []Entry[DNSZone]{
 	{
 		Key: Key{Name: "conflict", Default: string(ConflictNewest), Source: "RFC 4703 §5.3",
 			Text: "Which existing names a client may take over. `newest`: names that any DHCP server has " +
-				"written. `first`: only the client's own names. `overwrite`: all names except aliases " +
-				"(CNAME), including names that were entered manually. If `dhcid` is off, the values " +
+				"written. `first`: only the client's own names. `overwrite`: names whose addresses " +
+				"are in pools or reserved, even if they were entered manually. If `dhcid` is off, the values " +
 				"`newest` and `first` replace only records that the cluster has written."},
 		field: plain(oneOf(ConflictNewest, ConflictFirst, ConflictOverwrite),
 			func(z *DNSZone) *Conflict { return &z.Conflict }),

@@ -362,9 +362,9 @@ leasequery:
 #   `dhcpctl zone key add`. Without a key, updates are not signed. Allowed: letters, digits, hyphens, underscores
 #   and dots. (RFC 8945)
 # conflict: Which existing names a client may take over. `newest`: names that any DHCP server has written. `first`:
-#   only the client's own names. `overwrite`: all names except aliases (CNAME), including names that were entered
-#   manually. If `dhcid` is off, the values `newest` and `first` replace only records that the cluster has written.
-#   Default: newest. (RFC 4703 §5.3)
+#   only the client's own names. `overwrite`: names whose addresses are in pools or reserved, even if they were
+#   entered manually. If `dhcid` is off, the values `newest` and `first` replace only records that the cluster has
+#   written. Default: newest. (RFC 4703 §5.3)
 # dhcid: Write a DHCID record with each name, so that DHCP servers know which client owns the name. Turn this off
 #   for DNS servers that do not support this record type, such as Samba's. Default: on. (RFC 4701)
 # ttl: How long resolvers may cache a name. The default is a third of the lease time, but at least 10m. For a name

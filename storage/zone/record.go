@@ -43,7 +43,7 @@ type Reason uint8
 // The reasons. The numbers are stored in snapshots and are never reused.
 const (
 	Taken  Reason = 1 // the DHCID shows that the name belongs to another client
-	Static Reason = 2 // the name was not written by a DHCP server
+	Static Reason = 2 // the name was not written by a DHCP server, or belongs to a static address
 	Denied Reason = 3 // the server accepts updates from the cluster, but not for this name
 )
 

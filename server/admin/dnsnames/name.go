@@ -232,6 +232,12 @@ func recordsOf(a netip.Addr, forward, reverse bool) (out []string) {
 	return out
 }
 
+// overwrites reports whether the zone of a name has conflict: overwrite.
+func overwrites(v storage.View, name string) bool {
+	z, ok := v.Config().ZoneOf(name)
+	return ok && z.Conflict == config.ConflictOverwrite
+}
+
 // troubleOf returns the reason why an address's name cannot be resolved, and the remedy. forward is set if
 // the name should resolve to this address.
 func troubleOf(v storage.View, r *zone.Record, forward bool) (why, remedy string) {
@@ -252,6 +258,9 @@ func troubleOf(v storage.View, r *zone.Record, forward bool) (why, remedy string
 	case r.Refused == zone.Taken:
 		return "another client has this name, according to the DHCID record in the zone",
 			"give one of them another name, or set conflict: newest for the zone" + retry
+	case r.Refused == zone.Static && overwrites(v, r.Name):
+		return "the name has an address outside all pools and reservations, or is an alias or a zone",
+			"give the client another name, or remove the record if it is out of date" + retry
 	case r.Refused == zone.Static:
 		return "the zone has a record for this name that no DHCP server wrote",
 			"remove the record, or set conflict: overwrite for the zone" + retry

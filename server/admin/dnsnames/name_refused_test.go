@@ -2,6 +2,7 @@ package dnsnames
 
 import (
 	"errors"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -23,6 +24,26 @@ func TestTroubleOf_Underscore(t *testing.T) {
 		r := zone.Record{Name: name, Refused: zone.Denied, Written: 1}
 		if _, remedy := troubleOf(storage.ViewOf(alone.State), &r, true); strings.Contains(remedy, "check-names") != want {
 			t.Errorf("%s: the remedy is %q, want check-names in it: %t", name, remedy, want)
+		}
+	}
+}
+
+// The remedy for a spared name does not advise the setting that the zone already has.
+func TestTroubleOf_SparedByOverwrite(t *testing.T) {
+	servers := []config.ZoneServer{{Addr: netip.MustParseAddrPort("10.67.0.53:53")}}
+	c := &config.Config{Zones: []config.DNSZone{
+		{Zone: "example.org", Servers: servers},
+		{Zone: "ad.example.org", Servers: servers, Conflict: config.ConflictOverwrite},
+	}}
+	alone := storagetest.New()
+	err := errors.Join(alone.Found("test", storagetest.Member("n1", "10.67.0.2")), alone.Must(storage.SetConfig{Config: c}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"dc1.example.org": "no DHCP server wrote", "dc1.ad.example.org": "outside all pools"} {
+		r := zone.Record{Name: name, Refused: zone.Static, Written: 1}
+		if why, _ := troubleOf(storage.ViewOf(alone.State), &r, true); !strings.Contains(why, want) {
+			t.Errorf("%s: got %q, want %q in it", name, why, want)
 		}
 	}
 }

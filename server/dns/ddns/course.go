@@ -22,6 +22,7 @@ const (
 
 // Change is the addition or removal of an address's name in one zone.
 type Change struct {
+	Config *config.Compiled // for its pools and reservations
 	Zone   *config.Zone
 	Action Action
 	Name   string
@@ -45,7 +46,7 @@ type Step uint8
 
 // The steps, followed by the results.
 const (
-	Look    Step = iota + 1 // query the name's addresses; only if no DHCID identifies the owner
+	Look    Step = iota + 1 // query the name's addresses; only if no DHCID decides about the name
 	Create                  // add a new name
 	Replace                 // update an existing name
 	Ask                     // query whether the name has a DHCID record
@@ -57,7 +58,7 @@ const (
 	Stands // result: the record is in the zone
 	Gone   // result: the record is absent, or is not ours any more
 	Taken  // result: another client has the name
-	Static // result: the name was not written by a DHCP server
+	Static // result: the name was not written by a DHCP server, or belongs to a static address
 )
 
 // Code is the response code of a DNS server.
@@ -85,13 +86,25 @@ type Answer struct {
 	Found []RR
 }
 
+// addresses returns the addresses in the A and AAAA records of a.
+func (a Answer) addresses() (out []netip.Addr) {
+	for _, r := range a.Found {
+		if at, ok := netip.AddrFromSlice([]byte(r.Data)); ok && (r.Type == TypeA || r.Type == TypeAAAA) {
+			out = append(out, at)
+		}
+	}
+	return out
+}
+
 // Course tracks the progress of a Change. All its messages are idempotent, so they may be sent again.
 type Course struct {
 	Change
 	Step Step
 
 	created, replaced bool // these steps were tried
-	seen              []netip.Addr
+	looks             int  // the number of answers to Look
+	// seen holds the addresses in the last answer to Look.
+	seen []netip.Addr
 }
 
 // Begin returns the Course of a Change, before its first message.
@@ -100,7 +113,9 @@ func Begin(c Change) Course {
 	switch c.Action {
 	case AddForward:
 		switch {
-		case !c.marked():
+		case c.overwrites():
+			out.Step = c.beginOverwrite()
+		case !c.Zone.DHCID:
 			out.Step = Look
 		case len(c.Ours) > 0:
 			out.Step = Replace
@@ -116,9 +131,6 @@ func Begin(c Change) Course {
 	}
 	return out
 }
-
-// marked reports whether prerequisites can identify the owner of a name, or the owner does not matter.
-func (c *Change) marked() bool { return c.Zone.DHCID || c.Zone.Conflict == config.ConflictOverwrite }
 
 // Done reports whether there is nothing more to send.
 func (c *Course) Done() bool { return c.Step >= Stands }
@@ -151,6 +163,8 @@ func (c *Course) Questions() []Type {
 func (c Course) After(a Answer) Course {
 	switch c.Step {
 	case Look:
+		c.looks++
+		c.seen = a.addresses()
 		c.Step = c.afterLook(a)
 	case Create:
 		c.Step = c.afterCreate(a.Code)
@@ -173,15 +187,13 @@ func (c Course) After(a Answer) Course {
 	case Clear, Unpoint:
 		c.Step = Gone
 	}
-	for _, r := range a.Found {
-		if at, ok := netip.AddrFromSlice([]byte(r.Data)); ok && (r.Type == TypeA || r.Type == TypeAAAA) {
-			c.seen = append(c.seen, at)
-		}
-	}
 	return c
 }
 
 func (c *Course) afterLook(a Answer) Step {
+	if c.overwrites() {
+		return c.afterOverwriteLook(a)
+	}
 	for _, r := range a.Found {
 		at, ok := netip.AddrFromSlice([]byte(r.Data))
 		if r.Type == TypeCNAME || !ok || !slices.Contains(c.Ours, at) {
@@ -198,7 +210,9 @@ func (c *Course) afterCreate(code Code) Step {
 	switch {
 	case code == NoError:
 		return Stands
-	case !c.replaced && c.marked():
+	case c.overwrites():
+		return c.lookAgain()
+	case !c.replaced && c.Zone.DHCID:
 		return Replace
 	default:
 		return c.clash()
@@ -209,7 +223,9 @@ func (c *Course) afterReplace(code Code) Step {
 	switch {
 	case code == NoError:
 		return Stands
-	case code == NXDomain, code == NXRRSet && !c.created && c.marked():
+	case c.overwrites() && code != NXDomain:
+		return c.lookAgain()
+	case code == NXDomain, code == NXRRSet && !c.created && c.Zone.DHCID:
 		// The name has been removed in the meantime, or has lost its DHCID record.
 		return Create
 	case code == YXRRSet:

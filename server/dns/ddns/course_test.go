@@ -43,12 +43,17 @@ var words = map[ddns.Step]string{
 // play runs all steps of a change against a zone, and returns the steps.
 func play(t *testing.T, z *zonetest.Zone, c ddns.Change) string {
 	t.Helper()
-	course := ddns.Begin(c)
+	return finish(t, z, ddns.Begin(c))
+}
+
+// finish is play for a course that has begun.
+func finish(t *testing.T, z *zonetest.Zone, course ddns.Course) string {
+	t.Helper()
 	steps := []string{words[course.Step]}
 	for !course.Done() {
 		var a ddns.Answer
 		for _, kind := range course.Questions() {
-			a.Found = append(a.Found, z.Query(c.Name, kind)...)
+			a.Found = append(a.Found, z.Query(course.Name, kind)...)
 		}
 		if len(course.Questions()) == 0 {
 			a.Code = z.Update(course.Update())
@@ -91,9 +96,12 @@ func TestCourse_RFC4703_5_3_EveryWayIntoAZone(t *testing.T) {
 		{"first: taken since", "first", false, []ddns.RR{elsewhere, dhcid(theirs)}, mine, "replace create ask taken", "10.67.1.9 DHCID"},
 		{"first: by hand", "first", false, []ddns.RR{elsewhere}, nil, "create replace ask static", "10.67.1.9"},
 
-		{"overwrite: by hand", "overwrite", false, []ddns.RR{elsewhere}, nil, "create replace stands", "10.67.1.5 DHCID"},
-		{"overwrite: an alias", "overwrite", false, []ddns.RR{alias}, nil, "create replace static", "5 016100"},
-		{"overwrite without DHCID", "overwrite", true, []ddns.RR{elsewhere}, nil, "create replace stands", "10.67.1.5"},
+		{"overwrite: by hand", "overwrite", false, []ddns.RR{elsewhere}, nil, "create look replace stands", "10.67.1.5 DHCID"},
+		{"overwrite: an alias", "overwrite", false, []ddns.RR{alias}, nil, "create look static", "5 016100"},
+		{"overwrite without DHCID", "overwrite", true, []ddns.RR{elsewhere}, nil, "create look replace stands", "10.67.1.5"},
+		{"overwrite: beside a text", "overwrite", false, []ddns.RR{text}, nil, "create stands", "10.67.1.5 16 026869 DHCID"},
+		{"overwrite: only a DHCID is left", "overwrite", false, []ddns.RR{dhcid(theirs)}, nil, "create look replace stands", "10.67.1.5 DHCID"},
+		{"overwrite: written before", "overwrite", false, []ddns.RR{elsewhere}, mine, "look replace stands", "10.67.1.5 DHCID"},
 
 		{"without DHCID: new", "newest", true, nil, nil, "look create stands", "10.67.1.5"},
 		{"without DHCID: by hand", "newest", true, []ddns.RR{elsewhere}, nil, "look static", "10.67.1.9"},
@@ -104,6 +112,7 @@ func TestCourse_RFC4703_5_3_EveryWayIntoAZone(t *testing.T) {
 		var z zonetest.Zone
 		z.Add(tt.there...)
 		got := play(t, &z, ddns.Change{
+			Config: pooled(t),
 			Zone:   &config.Zone{Name: "example.org", Conflict: tt.conflict, DHCID: !tt.off},
 			Action: ddns.AddForward, Name: laptop, Addr: addr, Owner: ours, Ours: tt.ours, TTL: 600,
 		})
@@ -197,5 +206,68 @@ func TestCourse_BothFamiliesShareAName(t *testing.T) {
 	c.Addr = addr
 	if play(t, &z, c); len(z.Lines()) > 0 {
 		t.Errorf("left: %q", z.Lines())
+	}
+}
+
+// pooled returns a configuration whose only pool is 10.67.1.1-10.67.1.99.
+func pooled(t *testing.T) *config.Compiled {
+	t.Helper()
+	pool := config.AddrRange{First: netip.MustParseAddr("10.67.1.1"), Last: netip.MustParseAddr("10.67.1.99")}
+	c, problems := config.Compile(&config.Config{Subnets: []config.Subnet{{
+		Prefix: netip.MustParsePrefix("10.67.0.0/16"), Pools: []config.Pool{{Range: pool}},
+	}}})
+	if c == nil {
+		t.Fatal(problems)
+	}
+	return c
+}
+
+// The answer to a query differs from the zone if the name changes afterwards, or if a wildcard matches.
+func TestCourse_OverwriteDoesNotTrustItsQuery(t *testing.T) {
+	at := func(addresses string) (out []ddns.RR) {
+		for a := range strings.FieldsSeq(addresses) {
+			out = append(out, zonetest.Address(laptop, a))
+		}
+		return out
+	}
+	for _, tt := range []struct {
+		what, answer, there string
+		want                ddns.Step
+		then                string
+	}{
+		{"a server has taken the name", "10.67.1.9", "10.67.0.10", ddns.Static, "10.67.0.10"},
+		{"a server has joined the name", "10.67.1.9", "10.67.0.10 10.67.1.9", ddns.Static, "10.67.0.10 10.67.1.9"},
+		{"a server has taken a free name", "", "2001:db8::10", ddns.Static, "2001:db8::10"},
+		{"a client has taken the name", "10.67.1.9", "10.67.1.8", ddns.Stands, "10.67.1.5"},
+		{"the name is gone", "10.67.1.9", "", ddns.Stands, "10.67.1.5"},
+		{"a wildcard", "10.67.0.10", "", ddns.Stands, "10.67.1.5"},
+	} {
+		var z zonetest.Zone
+		z.Add(at(tt.there)...)
+		course := ddns.Begin(ddns.Change{
+			Config: pooled(t), Zone: &config.Zone{Conflict: config.ConflictOverwrite}, Action: ddns.AddForward,
+			Name: laptop, Addr: addr, Ours: []netip.Addr{addr},
+		})
+		steps := finish(t, &z, course.After(ddns.Answer{Found: at(tt.answer)}))
+		if !strings.HasSuffix(steps, words[tt.want]) {
+			t.Errorf("%s: got %s, want %s at the end", tt.what, steps, words[tt.want])
+		}
+		if got := strings.ReplaceAll(strings.Join(z.Lines(), " "), laptop+" ", ""); got != tt.then {
+			t.Errorf("%s: the zone has %s, want %s", tt.what, got, tt.then)
+		}
+	}
+}
+
+// A lease outside all pools does not make the record of its address the cluster's own, because the cluster
+// would remove that record when the lease ends.
+func TestCourse_OverwriteAdoptsNoStaticRecord(t *testing.T) {
+	var z zonetest.Zone
+	z.Add(zonetest.Address(laptop, "10.67.0.10"))
+	got := play(t, &z, ddns.Change{
+		Config: pooled(t), Zone: &config.Zone{Conflict: config.ConflictOverwrite}, Action: ddns.AddForward,
+		Name: laptop, Addr: netip.MustParseAddr("10.67.0.10"),
+	})
+	if got != "look static" {
+		t.Errorf("got %s, want look static", got)
 	}
 }

@@ -80,8 +80,8 @@ func (c *Course) replaceable() []RR {
 		{Name: c.Name, Type: TypeCNAME, Class: ClassNone},
 	}
 	switch {
-	case c.Zone.Conflict == config.ConflictOverwrite:
-	case !c.Zone.DHCID:
+	case c.overwrites(), !c.Zone.DHCID:
+		needs = append(needs, RR{Name: c.Name, Type: TypeNS, Class: ClassNone}) // an apex or a delegation
 		for _, t := range []Type{TypeA, TypeAAAA} {
 			needs = append(needs, c.unchanged(t)...)
 		}

@@ -100,9 +100,14 @@ func (c *Client) Update(ctx context.Context, to Target, u ddns.Message) (ddns.Co
 // tsigMax is the approximate length of a message's signature.
 const tsigMax = 160
 
-// Query returns the server's records for a name.
+// Query returns the server's records for a name. It does not sign with GSS-TSIG, because Samba signs some
+// answers incorrectly. A forged answer cannot cause a wrong update, because the prerequisites of the update
+// repeat the answer.
 func (c *Client) Query(ctx context.Context, to Target, name string, types []ddns.Type,
 ) (ddns.Answer, error) {
+	if to.Key != nil && to.Key.Algorithm == AlgorithmGSS {
+		to.Key = nil
+	}
 	var out ddns.Answer
 	for _, t := range types {
 		m := new(dns.Msg)
@@ -111,6 +116,9 @@ func (c *Client) Query(ctx context.Context, to Target, name string, types []ddns
 		answer, err := c.exchange(ctx, to, "udp", m)
 		if err == nil && answer.Truncated {
 			answer, err = c.exchange(ctx, to, "tcp", m)
+		}
+		if t, ok := errors.AsType[*Trouble](err); ok && t.Result == Refused {
+			return out, refusedQuery(to)
 		}
 		if err != nil {
 			return out, err
@@ -215,7 +223,6 @@ func (c *Client) checkAnswer(to Target, answer *dns.Msg, verified error) (*dns.M
 
 // confirm queries the server to verify that the changes of an update are in the zone.
 func (c *Client) confirm(ctx context.Context, to Target, u ddns.Message) error {
-	to.Key = nil
 	for _, r := range u.Changes {
 		found, err := c.Query(ctx, to, r.Name, []ddns.Type{r.Type})
 		if err != nil {

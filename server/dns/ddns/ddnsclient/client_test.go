@@ -26,7 +26,7 @@ const secret = "a secret of thirty-two octets..."
 // server is a DNS server on this machine.
 type server struct {
 	zone  zonetest.Zone
-	codes map[string]int // forced response codes for updates, by zone
+	codes map[string]int // forced response codes, by zone or by queried name
 	mute  bool
 	plain atomic.Bool // answers are not signed
 }
@@ -88,7 +88,7 @@ func (s *server) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 		}
 		_ = w.WriteMsg(out)
 		return
-	case m.Opcode == dns.OpcodeQuery:
+	case m.Opcode == dns.OpcodeQuery && s.codes[m.Question[0].Name] == 0:
 		for _, r := range s.zone.Query(strings.TrimSuffix(m.Question[0].Name, "."), ddns.Type(m.Question[0].Qtype)) {
 			out.Answer = append(out.Answer, record(r))
 		}
@@ -223,6 +223,26 @@ func TestClient_CheckLeavesTheZoneAlone(t *testing.T) {
 	z.Name = "refused"
 	if got := c.Check(context.Background(), &z, to.Key); got[0].Err == nil {
 		t.Error("a zone that cannot be written is fine")
+	}
+}
+
+// A query needs no security context, so it does not depend on the signature of the answer.
+func TestQuery_WithKerberos(t *testing.T) {
+	var s server
+	to := s.start(t)
+	to.Key = &zone.Key{Name: "ad", Algorithm: AlgorithmGSS}
+	s.zone.Add(zonetest.Address("files.example.org", "10.67.0.10"))
+	got, err := New(Options{}).Query(t.Context(), to, "files.example.org", []ddns.Type{ddns.TypeA})
+	if err != nil || len(got.Found) != 1 {
+		t.Errorf("got %v and %v, want one record", got, err)
+	}
+}
+
+func TestQuery_Refused(t *testing.T) {
+	s := server{codes: map[string]int{"files.example.org.": dns.RcodeRefused}}
+	_, err := New(Options{}).Query(t.Context(), s.start(t), "files.example.org", []ddns.Type{ddns.TypeA})
+	if err == nil || !strings.Contains(err.Error(), "allow-query") {
+		t.Errorf("got %v, want the advice to allow queries", err)
 	}
 }
 

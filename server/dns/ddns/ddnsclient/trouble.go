@@ -25,6 +25,12 @@ func trouble(result, format string, args ...any) *Trouble {
 	return &Trouble{Result: result, Text: fmt.Sprintf(format, args...)}
 }
 
+// refusedQuery returns the Trouble of a server that refuses a query.
+func refusedQuery(to Target) *Trouble {
+	return trouble(Refused, "%s refuses queries for %s: allow queries from all nodes on that server (BIND: "+
+		"allow-query)", to.Server.Addr.Addr(), to.Zone)
+}
+
 // refusal returns the Trouble for a response code and the error field of the TSIG record (RFC 8945 §5.2).
 // signature is 0 if there is no TSIG error.
 func refusal(to Target, code int, signature uint16) *Trouble {

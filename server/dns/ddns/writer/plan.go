@@ -86,7 +86,7 @@ func nextChange(v storage.View, r zone.Record, wanted, forward bool) (pendingCha
 	}
 	waits = waits && forward || denied
 	n := pendingChange{record: r, change: ddns.Change{
-		Name: r.Name, Addr: r.Addr, Pointer: pointer, Refresh: !news,
+		Config: v.Config(), Name: r.Name, Addr: r.Addr, Pointer: pointer, Refresh: !news,
 	}}
 	if !waits {
 		n.record.Refused = 0
