@@ -178,6 +178,7 @@ func valueUses(kind Command, fields []use) (out []use) {
 		in("sub-option 0", 3, func(c *config.Config) {
 			c.OptionSpaces = append(c.OptionSpaces, config.OptionSpace{Options: make([]config.OptionDefinition, 1)})
 		}),
+		in("a site's option", 12, func(c *config.Config) { c.Options = append(c.Options, config.Option{Code: 156}) }),
 		in("no home agent", 3, func(c *config.Config) { c.Options = append(c.Options, config.Option{Code: 68}) }),
 		in("_ in a host name", 3, func(c *config.Config) {
 			c.Reservations = append(c.Reservations, config.Reservation{Hostname: "a_b"})

@@ -142,8 +142,10 @@ func document() string {
 		"- Some options cannot be configured directly. Their example column says why, and " +
 		"names the key to set\n" +
 		"  instead if there is one.\n" +
-		"- Vendors use the codes 128 to 135, 150, 160, 175 to 177, and 224 and above in different ways, so\n" +
-		"  you can redefine these codes in `option-definitions`.\n\n" +
+		"- If your devices use a code in their own way, as some phones use 156, redefine the code in\n" +
+		"  `option-definitions`. Answers to a leasequery keep the standard meaning of the codes 91, 92, 151 to 157\n" +
+		"  and 221. You can redefine every code except those that the server sets or interprets:\n" +
+		"  " + reservedCodes() + ".\n\n" +
 		"| code | name | IANA's name | value | example | source |\n| --- | --- | --- | --- | --- | --- |\n")
 	for _, o := range option.Standard() {
 		example := "`" + o.Example + "`"
@@ -192,6 +194,17 @@ func document() string {
 		fmt.Fprintf(&b, "| %d | `%s` | %s | %s | %s |\n", o.Code, o.Name, kind, example, o.RFC)
 	}
 	return b.String()
+}
+
+// reservedCodes lists the codes that cannot be redefined.
+func reservedCodes() string {
+	var codes []string
+	for code := range uint8(255) {
+		if option.Reserved(code) {
+			codes = append(codes, fmt.Sprint(code))
+		}
+	}
+	return strings.Join(codes, ", ")
 }
 
 // nameless lists the codes that have no name.

@@ -156,8 +156,8 @@ var topKeys = slices.Concat(
 			},
 		},
 		{
-			Key: Key{Name: "option-definitions", Family: IPv4Only, Text: "Definitions of options that are not in " +
-				"docs/options.md."},
+			Key: Key{Name: "option-definitions", Family: IPv4Only, Text: "Definitions of your own options. " +
+				"A definition can also replace most of the options in docs/options.md."},
 			field: mappings(func(c *Config) *[]OptionDefinition { return &c.OptionDefinitions }),
 			parts: func(f *flattener, _ *item, c *Config) {
 				f.definitionsOf(nil, "option definition", c.OptionDefinitions)

@@ -44,7 +44,8 @@ func (c *Config) Level() (level uint32, why string) {
 }
 
 // Level returns the feature level that a member needs to read the keys of r. Of its settings, only
-// client-fqdn in always-send6 counts, because a member that reads the settings of records reads all others.
+// client-fqdn in always-send6 and the options of feature.SiteOptions count, because a member that reads the
+// settings of records reads all others.
 func (r *Reservation) Level() uint32 {
 	level := uint32(feature.First)
 	if r.sendsName6() {
@@ -52,6 +53,11 @@ func (r *Reservation) Level() uint32 {
 	}
 	if r.HasGUID() {
 		level = feature.GUIDs
+	}
+	for s := range r.Settings.all {
+		if s.hasSiteOption() {
+			level = feature.SiteOptions
+		}
 	}
 	for _, k := range reservationKeys {
 		if k.Since > level && k.Said(r) {
@@ -142,6 +148,7 @@ var laterValues = []struct {
 		return slices.ContainsFunc(c.Reservations, later) ||
 			slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return slices.ContainsFunc(s.Reservations, later) })
 	}},
+	{feature.SiteOptions, "a site's own use of a standard option code", (*Config).usesSiteOptions},
 }
 
 // readsBootField reports whether an expression reads the field file or sname.

@@ -187,7 +187,7 @@ func Unsendable(code uint8, never bool) string {
 }
 
 // RefusedOption returns why an option cannot be configured and what to do instead, or "" if it can be
-// configured.
+// configured. It refuses only the options that the protocol controls in ordinary replies.
 func RefusedOption(code uint8) string {
 	switch code {
 	case 0, 255:
@@ -206,19 +206,19 @@ func RefusedOption(code uint8) string {
 		return "is the rebinding time: set t2"
 	case 61:
 		return "is returned as the client sent it: set echo-client-id"
-	case 50, 55, 57, 77, 93, 94, 97, 161:
-		return "is sent by clients only"
+	case 50, 55, 57:
+		return "is sent by clients only, and is forbidden in replies (RFC 2131 §4.3.1)"
+	case 97:
+		return "is returned to boot firmware as the firmware sent it"
 	case 80:
 		return "is sent to clients that are bound at once: set rapid-commit"
 	case 81:
 		return "is set by the server for clients that sent it"
-	case 82, 118, 221:
+	case 82, 118:
 		return "belongs to the relay agent and is returned unchanged"
 	case 90, OptionNonceCapable:
 		return "is set by the server for clients that support FORCERENEW; add forcerenew-nonce-capable to " +
 			"never-send to suppress options 90 and 145"
-	case 91, 92, 151, 152, 153, 154, 155, 156, 157:
-		return "belongs to leasequery and is set by the server"
 	}
 	return ""
 }

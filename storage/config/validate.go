@@ -439,7 +439,7 @@ func newDefinitionSet() *definitionSet {
 	return &definitionSet{names: make(map[string]string), codes: make(map[uint8]string)}
 }
 
-// optionDefinitions checks the definitions of options that are not in the registry.
+// optionDefinitions checks the site's own definitions of options.
 func (v *validator) optionDefinitions() {
 	seen := newDefinitionSet()
 	for i := range v.config.OptionDefinitions {
@@ -449,8 +449,8 @@ func (v *validator) optionDefinitions() {
 			v.problem(path+".name", "%s is a standard option: choose another name", o.Name)
 		}
 		if option.Reserved(o.Code) {
-			v.problem(path+".code", "%d is the standard option %s: codes from 224 to 254 are free for private use "+
-				"(RFC 3942 §4)", o.Code, v.definitions.Name(o.Code))
+			v.problem(path+".code", "%d is the standard option %s, which the server needs in its replies: codes "+
+				"from 224 to 254 are free for private use (RFC 3942 §4)", o.Code, v.definitions.Name(o.Code))
 		}
 		v.definition(path, o, 1, seen)
 		v.encapsulates(path, o.Space, 1)

@@ -498,7 +498,7 @@ limits:
   bindings-per-circuit: off
   bindings-per-remote-id: off
 
-# Definitions of options that are not in docs/options.md.
+# Definitions of your own options. A definition can also replace most of the options in docs/options.md.
 #
 # name: The name of the option. Required.
 # code: The option code, 1 to 254. Codes from 224 up are free for private use (RFC 3942 §4). Vendors use 128 to 135,

@@ -84,10 +84,19 @@ func (d *Definitions) addName(def Def) {
 	}
 }
 
-// Reserved reports whether a code has a fixed meaning that cannot be redefined. The other codes are for
-// private use (RFC 3942 §4), or vendors of phones and boot ROMs use them without an assignment, each in its
-// own way.
+// Reserved reports whether a code cannot be redefined, because the server sets the option in ordinary replies
+// or interprets its value (design/configuration.md#options-of-a-site).
 func Reserved(code uint8) bool {
+	switch code {
+	case 1, 3, 6, 12, 15, 28, 43, 66, 67, 80, 81, 82, 90, 97, 108, 116, 118, 121, 145:
+		return true
+	}
+	return code >= 50 && code <= 61
+}
+
+// Assigned reports whether a standard gives a code its meaning. The other codes are for private use
+// (RFC 3942 §4), or vendors of phones and boot ROMs use them without an assignment, each in its own way.
+func Assigned(code uint8) bool {
 	switch {
 	case code >= 224, code >= 128 && code <= 135, code == 150, code == 160, code >= 175 && code <= 177:
 		return false

@@ -339,6 +339,7 @@ func numbered(n uint32) space {
 }
 
 // Refused returns why an option cannot be configured and what to do instead, or "" if it can be configured.
+// It refuses only the options that the protocol controls in ordinary replies.
 func Refused(code uint16) string {
 	switch code {
 	case 0:
@@ -347,8 +348,10 @@ func Refused(code uint16) string {
 		return "is part of the protocol and set by the server"
 	case 4, 12:
 		return "is obsolete (RFC 9915)"
-	case 6, 8, 15, 16, 61, 62, 112:
-		return "is sent by clients only"
+	case 6, 8:
+		return "is part of the protocol and sent by clients only"
+	case 16:
+		return "is set by the server for HTTP boot firmware"
 	case 7:
 		return "tells clients which server to choose: set preference"
 	case 11, 19, 20:
@@ -357,25 +360,10 @@ func Refused(code uint16) string {
 		return "is sent to clients that are bound at once: set rapid-commit"
 	case 39:
 		return "is set by the server"
-	case 18, 37, 38, 43, 53, 66, 68, 79, 80, 81, 105, 106, 107, 108, 109, 110, 135:
+	case 18, 135:
 		return "belongs to the relay agent"
-	case 44, 45, 46, 47, 48, 100, 101, 102:
-		return "belongs to leasequery and is set by the server"
-	case 87:
-		return "carries DHCPv4 over DHCPv6 (RFC 7341), which is not supported"
-	case 85:
-		return "belongs inside option 84: write the octets of both as addrsel"
-	case 89, 90, 91, 92, 93:
-		return "belongs inside the options s46-cont-mape, s46-cont-mapt and s46-cont-lw"
-	case 98, 99:
-		return "belongs inside option 97: write all their octets as 4rd"
-	case 138, 139, 140:
-		return "is for link-layer addresses (RFC 8947), which this server does not assign"
 	case 148:
 		return "is set by the server for clients that may register their addresses"
-	}
-	if code >= 114 && code <= 134 {
-		return "belongs to failover between servers (RFC 8156)"
 	}
 	return ""
 }

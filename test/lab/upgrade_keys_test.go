@@ -60,6 +60,8 @@ func laterKeys() []laterKey {
 		{8, "identity: {old-device-gone: on}"},
 		{8, subnet + "lease: 2h}"},
 		{6, "boot-all-subnets: on"},
+		{12, "option-definitions: [{name: phone-settings, code: 156, type: text}]"},
+		{12, subnet + "options: {mud-url: ftp.example.org}}"},
 		{11, `event-receivers: [{name: ipam, url: "https://127.0.0.1:9/hook", events: [import]}]`},
 		{6, subnet + "without-quorum: {reservations: on, lease: 10m}}"},
 		{6, "reservation-sources: [{name: cmdb, columns: [address=host_ip]}]"},

@@ -27,7 +27,7 @@
 // Option 61 is always included, because it identifies the client.
 //
 // The options in an answer come from the configuration. Only the classes "known" and "unknown" apply, because
-// the client's message is not available.
+// the client's message is not available. The codes 91, 92, 151 to 157 and 221 never carry a configured value.
 //
 // VPN identifiers (RFC 6607) are not supported.
 //
@@ -130,6 +130,7 @@ const (
 	optQueryEnd        = 155
 	optState           = 156
 	optDataSource      = 157
+	optVPN             = 221 // RFC 6607
 )
 
 // identifier returns the server identifier: the local address to which the message was sent, or else this

@@ -169,12 +169,13 @@ func (b *builder) effective() *config.Effective {
 	}, false)
 }
 
-// configured returns, from the configuration, the value of an option that the client has been sent.
+// configured returns, from the configuration, the value of an option that the client has been sent. It omits
+// the codes that have their own meaning in leasequery, although a site may send them to its clients.
 func (b *builder) configured(code uint8) []byte {
 	f := b.report
 	switch code {
 	case 0, optRequestedAddr, optOverload, optMessageType, optServerID, optParameterList, optMaxSize,
-		optRapidCommit, optSubnetSelection, optStatus, optQueryStart, optQueryEnd, 255:
+		optRapidCommit, optSubnetSelection, optStatus, optQueryStart, optQueryEnd, optVPN, 255:
 		return nil
 	}
 	e := b.effective()
