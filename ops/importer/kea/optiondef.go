@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/ops/importer"
 	"port67/storage/config"
 	"port67/storage/option"
 )
@@ -60,7 +61,7 @@ func (t *translator) optionDef(n *node, own bool) {
 		t.changed(n, "the definition was used to encode values, and the sub-option is identified by its code", "")
 	case *code == 0 || *code > 254:
 		t.omit(n, fmt.Sprintf("code %d is not in the range 1 to 254", *code), "")
-	case in == dhcp4Space && option.Reserved(uint8(*code)):
+	case in == dhcp4Space && !importer.KeepsDefinition(uint8(*code)):
 		def := new(config.Config).Definitions().ByCode(uint8(*code))
 		t.changed(n,
 			fmt.Sprintf("option %d is the standard option %s here; its values were encoded as defined in Kea's file",

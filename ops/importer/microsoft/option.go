@@ -30,7 +30,7 @@ func (t *translator) definition(e *element) {
 	kind := strings.ToLower(e.get("Type").text)
 	key := definitionKey{e.get("VendorClass").text, e.get("OptionId").text}
 	t.types[key] = kind
-	if err != nil || option.Reserved(uint8(code)) || key.vendor != "" {
+	if err != nil || !importer.KeepsDefinition(uint8(code)) || key.vendor != "" {
 		return
 	}
 	if keaType[kind] == "" {
