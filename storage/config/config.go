@@ -40,6 +40,7 @@
 //	level.go                        the feature level that a configuration needs
 //	former.go                       the order of classes and the defaults of lower feature levels
 //	formermax.go                    an unset lease.max at lower feature levels
+//	formeroptions.go                the option codes that lower feature levels refuse
 //	names.go zone.go reverse.go     DNS names of clients; zones on DNS servers; reverse names
 //	receiver.go secreturl.go        event receivers, and the secrets in URLs
 //
