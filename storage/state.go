@@ -30,6 +30,7 @@
 //	bootp.go ia.go          special rules for BOOTP clients and DHCPv6 clients
 //	names.go                the names of clients that move, send none, or have a reserved name
 //	apply_lease.go          offers, releases, and operators' lease commands
+//	apply_import.go         leases that another server has granted
 //	apply_decline.go        addresses that were found in use
 //	apply_config.go         activation of a configuration
 //	trail.go                the old and new values of audit records

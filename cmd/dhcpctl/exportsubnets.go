@@ -82,11 +82,12 @@ type prefixSet struct {
 // parseSubnets reads the values of --subnet.
 func (j *exportJob) parseSubnets(c *cobra.Command) (*prefixSet, error) {
 	set := &prefixSet{used: make(map[netip.Prefix]bool)}
-	for _, text := range j.only {
-		p, err := netip.ParsePrefix(text)
+	for i, text := range j.only {
+		p, err := j.prefixOf(c, text)
+		j.only[i] = p.String()
 		switch {
 		case err != nil:
-			return nil, cli.Usagef(c, "--subnet %s: not a prefix: use the form 10.67.0.0/16", text)
+			return nil, err
 		case p != p.Masked():
 			return nil, cli.Usagef(c, "--subnet %s: has host bits set: did you mean %s", text, p.Masked())
 		case j.separate && p.Addr().Is6() != j.ipv6:
@@ -98,6 +99,19 @@ func (j *exportJob) parseSubnets(c *cobra.Command) (*prefixSet, error) {
 		}
 	}
 	return set, nil
+}
+
+// prefixOf reads a prefix, or the name of a configured subnet.
+func (j *exportJob) prefixOf(c *cobra.Command, text string) (netip.Prefix, error) {
+	if p, err := netip.ParsePrefix(text); err == nil {
+		return p, nil
+	}
+	resp, err := invocation.Call(j.inv, c, adminv1.NewSubnetServiceClient, adminv1.SubnetServiceClient.GetSubnet,
+		&adminv1.GetSubnetRequest{Prefix: text, Stale: j.inv.Stale})
+	if err != nil {
+		return netip.Prefix{}, err
+	}
+	return netip.ParsePrefix(resp.GetSubnet().GetPrefix())
 }
 
 // selects reports whether a prefix of the set contains the address or the whole subnet of l.

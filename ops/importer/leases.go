@@ -89,6 +89,9 @@ func (l *Lease) Left(now int64) lease.Seconds {
 	return lease.Seconds(min(max(l.Expire-now, 0), infinite-1))
 }
 
+// Running reports whether the client may use l at now, in seconds since 1970.
+func (l *Lease) Running(now int64) bool { return !l.Ended && l.Left(now) > 0 }
+
 // Age returns the time since the client was last served.
 func (l *Lease) Age(now int64) lease.Seconds {
 	return lease.Seconds(min(max(now-l.Heard(), 0), infinite-1))
@@ -107,7 +110,7 @@ type Leases struct {
 // lease for an address, the lease that is active at now (seconds since 1970) wins. If both or neither are
 // active, the lease whose client was served last wins, whichever server is read first. If both are active
 // for different clients, the winner lasts as long as the longer lease, so that no third client gets the
-// address. So it does if the clocks of the files leave doubt about which lease is the last. Another reports such conflicts in the leases read so far, so call it after the last server, too.
+// address. Another reports such conflicts in the leases read so far, so call it after the last server, too.
 func (s *Leases) Another(now int64) {
 	s.now = now
 	var lost []Lease
@@ -164,7 +167,7 @@ func (s *Leases) merged(conflict func(Lease)) *leaseSet {
 	for _, row := range s.byAddr.all() {
 		l := *row
 		other, both := s.first.get(l.unit())
-		living, otherLives := !l.Ended && l.Left(s.now) > 0, !other.Ended && other.Left(s.now) > 0
+		living, otherLives := l.Running(s.now), other.Running(s.now)
 		if both && (otherLives && !living || living == otherLives && l.written() < other.written()) {
 			l, other = other, l
 		}
@@ -173,7 +176,7 @@ func (s *Leases) merged(conflict func(Lease)) *leaseSet {
 		case l.Key() != other.Key():
 			l.outlast(&other)
 			conflict(other)
-		case l.Heard() < other.Heard():
+		case l.Heard() < other.Heard(): // The clocks of the files disagree about which renewal was the last.
 			l.outlast(&other)
 		}
 		out.put(l)

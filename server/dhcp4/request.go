@@ -18,12 +18,11 @@ func (c *chooser) request() Decision {
 		return noAnswer(outcome.NothingAsked) // V4-124
 	}
 	c.mode, c.named = mode, a
-	keeps := mode == storage.Renewing || mode == storage.Rebinding
-	if keeps && !c.query.Relayed() && c.ingress.Src.Addr() != a {
-		c.Irregular = outcome.SourceNotCIAddr // V4-153
-	}
-	if keeps {
+	if mode == storage.Renewing || mode == storage.Rebinding {
 		c.Sender = c.asHolderOf(a)
+		if !c.query.Relayed() && c.ingress.Src.Addr() != a {
+			c.Irregular = outcome.SourceNotCIAddr // V4-153
+		}
 	}
 	o := c.locateRequest()
 	switch {

@@ -14,8 +14,8 @@
 // # Leases
 //
 // The leases go in before the configuration, because nodes answer on a link as soon as it has a subnet.
-// Closing the pools after each import instead would make a site without a lease file wait for two lease times.
-// dhcpctl sends four pages of leases at a time, which fills batches and leaves room for clients.
+// Closing the pools after each import instead would make a site without a lease file wait for two lease
+// times. dhcpctl sends four pages of leases at a time, which fills batches and leaves room for clients.
 //
 // # Sync
 //

@@ -18,8 +18,8 @@ import (
 // closedClass is a class without clients. A subnet that admits only this class assigns no address.
 const closedClass = "closed-until-the-leases-are-imported"
 
-// applyWithLeases shows the preview of the converted configuration, asks if necessary, imports the leases, and
-// applies the configuration last.
+// applyWithLeases shows the preview of the converted configuration, asks if necessary, imports the leases,
+// and applies the configuration last.
 func applyWithLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, leases *importer.Leases,
 ) error {
 	if !inv.Yes {

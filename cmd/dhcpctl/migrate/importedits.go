@@ -63,8 +63,8 @@ func isUneditedImport(source string, imported map[string]bool) bool {
 }
 
 // withoutKept returns a text in the importer's layout without the reservations and blocks that a node has
-// inserted because commands have added them. imported is a result of importedPaths. It returns the text itself
-// if it has no such element.
+// inserted because commands have added them. imported is a result of importedPaths. It returns the text
+// itself if it has no such element.
 func withoutKept(source string, imported map[string]bool) string {
 	if !strings.Contains(source, "keep:") && !strings.Contains(source, blocklist.Prefix) {
 		return source
@@ -101,7 +101,9 @@ func importedPaths(next *config.Config, d *adminv1.DiffConfigResponse) map[strin
 	return paths
 }
 
-func classPath(name string) string { return (&config.Step{Kind: config.StepClass, Name: name}).String() }
+func classPath(name string) string {
+	return (&config.Step{Kind: config.StepClass, Name: name}).String()
+}
 
 // resorted matches the lists whose order changes when a text is decoded.
 var resorted = regexp.MustCompile(`(always|never)-send6?: \[.*?\]`)

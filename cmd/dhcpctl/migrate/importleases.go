@@ -28,10 +28,11 @@ type leaseCounts struct {
 	// unprotected counts the running leases that were refused, and whose addresses other clients have or can
 	// get.
 	unprotected int
-	// elsewhere counts the leases outside the prefixes of --subnet, and delegated those of them that are
-	// prefixes, if --subnet has an IPv6 prefix.
-	elsewhere, delegated int
-	inDNS                int // leases for which the old server wrote a name to the DNS
+	// unplaced counts the running delegated prefixes that --subnet has left out, although they may belong to
+	// its subnets.
+	unplaced  int
+	elsewhere int // leases that --subnet has left out
+	inDNS     int // leases for which the old server wrote a name to the DNS
 	// early holds the leases that the cluster accepts only after it has their subnets in the converted
 	// configuration, because its feature level is too low.
 	early []importer.Lease
@@ -54,9 +55,6 @@ func importLeases(inv *invocation.Invocation, c *cobra.Command, k *importJob, al
 	conn, err := inv.Dial(c)
 	if err != nil {
 		return err
-	}
-	if k.made != nil && k.planned == nil {
-		k.planned, _ = config.Compile(k.made) // The importer has validated it.
 	}
 	client := adminv1.NewLeaseServiceClient(conn)
 	line := inv.Progress()
@@ -147,7 +145,7 @@ func (k *importJob) noteStored(l *importer.Lease, r *adminv1.ImportedResult) {
 
 // noteRefused reports a lease that the cluster has refused at now, unless it is to be sent again.
 func (k *importJob) noteRefused(l *importer.Lease, r *adminv1.ImportedResult, now int64) {
-	isAtRisk := l.Left(now) > 0 && !l.Ended && !l.Declined && !r.GetNodeAddress()
+	isAtRisk := l.Running(now) && !l.Declined && !r.GetNodeAddress()
 	todo := "see dhcpctl lease show " + r.GetAddress()
 	if r.GetReason() == storage.WhyNoSubnet {
 		if _, isPlanned := k.planned.SubnetOf(l.Addr); isPlanned && k.apply {
@@ -171,8 +169,8 @@ func (k *importJob) adviseOnLeases(inv *invocation.Invocation) {
 		}
 	}
 	advise(k.elsewhere, "--subnet has left out %s")
-	advise(k.delegated, "among them are delegated prefixes (%s): if routers in these subnets use any, add the "+
-		"prefix of their pool to --subnet")
+	advise(k.unplaced, "the file does not show whether its delegated prefixes (%s) belong to these subnets: "+
+		"add the prefix of their pool to --subnet, or give the old server's configuration as FILE")
 	advise(k.inDNS, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists "+
 		"their zones")
 	advise(k.waiting, "the cluster has no subnet for %s: to serve the clients, add their subnets with "+

@@ -60,8 +60,8 @@ func importCommand(inv *invocation.Invocation, k *importJob, c *cobra.Command) *
 // is below Go's default, because an import holds all leases in memory.
 const importGarbage = 40
 
-// runImport runs the import, and prints the report.
-func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error {
+// checkFlags refuses the flags that would have no effect, or a harmful one.
+func (k *importJob) checkFlags(c *cobra.Command) error {
 	if k.config == "" && len(k.leases) == 0 {
 		return cli.Usagef(c, "%s: FILE or --leases is required", c.CommandPath())
 	}
@@ -73,7 +73,20 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 			return cli.Usagef(c, "%s: --%s requires FILE", c.CommandPath(), flag)
 		}
 	}
-	if err := k.resolveSubnets(inv, c); err != nil {
+	if len(k.subnetFlags) > 0 && len(k.leases) == 0 {
+		return cli.Usagef(c, "%s: --subnet requires --leases", c.CommandPath())
+	}
+	if len(k.subnetFlags) > 0 && k.apply {
+		return cli.Usagef(c, "%s: --subnet cannot be used with --apply, which would serve the other subnets "+
+			"without their leases: import the leases, and then apply a file that has only the moved subnets",
+			c.CommandPath())
+	}
+	return nil
+}
+
+// runImport runs the import, and prints the report.
+func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error {
+	if err := k.checkFlags(c); err != nil {
 		return err
 	}
 	if inv.OwnsProcess {
@@ -81,7 +94,7 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 	}
 	defer k.files.Reset()
 	var leases importer.Leases
-	if err := k.read(&leases); err != nil {
+	if err := k.read(inv, c, &leases); err != nil {
 		return err
 	}
 	if k.config == "" && k.command == "isc" {
@@ -105,18 +118,21 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 		fmt.Fprintln(inv.Err, "nothing was written or applied (--strict)")
 	}
 	k.adviseOnLeases(inv)
-	if k.unprotected > 0 || k.strict && k.report.Count(importer.Omitted)+k.uncovered > 0 {
+	if k.unprotected+k.unplaced > 0 || k.strict && k.report.Count(importer.Omitted)+k.uncovered > 0 {
 		return invocation.Exit(invocation.ExitRefused)
 	}
 	return nil
 }
 
 // read reads the configuration and the leases.
-func (k *importJob) read(leases *importer.Leases) error {
+func (k *importJob) read(inv *invocation.Invocation, c *cobra.Command, leases *importer.Leases) error {
 	if k.config != "" {
-		if err := k.readConfig(); err != nil {
+		if err := k.readConfigForImport(inv, c); err != nil {
 			return err
 		}
+	}
+	if err := k.resolveSubnets(inv, c); err != nil {
+		return err
 	}
 	if err := k.readLeaseFiles(leases); err != nil {
 		return err
@@ -145,6 +161,22 @@ func (k *importJob) readLeaseFiles(leases *importer.Leases) error {
 		}
 	}
 	return nil
+}
+
+// readConfigForImport is readConfig for the cluster that gets the configuration or the leases.
+func (k *importJob) readConfigForImport(inv *invocation.Invocation, c *cobra.Command) error {
+	if err := k.convertConfig(); err != nil {
+		return err
+	}
+	if k.apply {
+		if err := k.fitSiteOptions(inv, c, importer.Omitted); err != nil {
+			return err
+		}
+	}
+	if len(k.leases) > 0 {
+		k.planned, _ = config.Compile(k.made) // The importer has validated it.
+	}
+	return k.write()
 }
 
 // readConfig converts the configuration file, and renders the result.

@@ -15,23 +15,19 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// namedSubnet is a value of --subnet: its prefix, followed by those of its pools of delegated prefixes.
-type namedSubnet []netip.Prefix
+// namedSubnet is a value of --subnet.
+type namedSubnet struct {
+	prefix netip.Prefix
+	// pools are the pools of delegated prefixes. poolsUnknown is set for an IPv6 prefix that is no subnet of a
+	// known configuration, because lease files do not say to which subnet a delegated prefix belongs.
+	pools        []netip.Prefix
+	poolsUnknown bool
+}
 
 // resolveSubnets reads the values of --subnet.
 func (k *importJob) resolveSubnets(inv *invocation.Invocation, c *cobra.Command) error {
-	switch {
-	case len(k.subnetFlags) == 0:
-		return nil
-	case len(k.leases) == 0:
-		return cli.Usagef(c, "%s: --subnet requires --leases", c.CommandPath())
-	case k.apply:
-		return cli.Usagef(c, "%s: --subnet cannot be used with --apply, which would serve the other subnets "+
-			"without their leases: import the leases, and then apply a file that has only the moved subnets",
-			c.CommandPath())
-	}
 	for _, text := range k.subnetFlags {
-		named, err := resolveSubnet(inv, c, textfile.Trim(text))
+		named, err := k.resolveSubnet(inv, c, textfile.Trim(text))
 		if err != nil {
 			return err
 		}
@@ -40,38 +36,41 @@ func (k *importJob) resolveSubnets(inv *invocation.Invocation, c *cobra.Command)
 	return nil
 }
 
-// resolveSubnet reads a prefix, or the name of one of the cluster's subnets. Only the cluster knows which
-// delegated prefixes belong to an IPv6 subnet, because lease files do not say.
-func resolveSubnet(inv *invocation.Invocation, c *cobra.Command, text string) (namedSubnet, error) {
-	p, err := netip.ParsePrefix(text)
-	switch {
-	case err == nil && p != p.Masked():
-		return nil, cli.Usagef(c, "--subnet: %s has host bits set: did you mean %s", p, p.Masked())
+// resolveSubnet reads a prefix, or the name of one of the cluster's subnets.
+func (k *importJob) resolveSubnet(inv *invocation.Invocation, c *cobra.Command, text string,
+) (named namedSubnet, err error) {
+	named.prefix, _ = netip.ParsePrefix(text) // The node explains a text that is neither a prefix nor a name.
+	switch p := named.prefix; {
+	case p.IsValid() && p != p.Masked():
+		return named, cli.Usagef(c, "--subnet: %s has host bits set: did you mean %s", p, p.Masked())
 	case p.Addr().Is4():
-		return namedSubnet{p}, nil
+		return named, nil
+	}
+	if sub, ok := k.planned.SubnetOf(named.prefix.Addr()); ok && sub.Prefix == named.prefix {
+		for _, pool := range sub.Delegating() {
+			named.pools = append(named.pools, pool.Prefix)
+		}
+		return named, nil
 	}
 	resp, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient, adminv1.SubnetServiceClient.GetSubnet,
 		&adminv1.GetSubnetRequest{Prefix: text})
-	if p.IsValid() && status.Code(err) == codes.NotFound {
-		return namedSubnet{p}, nil
+	if named.prefix.IsValid() && status.Code(err) == codes.NotFound {
+		named.poolsUnknown = true
+		return named, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	p, _ = netip.ParsePrefix(resp.GetSubnet().GetPrefix()) // The node has formatted both prefixes.
-	named := namedSubnet{p}
+	named.prefix, _ = netip.ParsePrefix(resp.GetSubnet().GetPrefix()) // The node has formatted both prefixes.
 	for _, pool := range resp.GetSubnet().GetPools() {
-		if pool.GetLength() > 0 {
-			p, _ = netip.ParsePrefix(pool.GetRange())
-			named = append(named, p)
+		if p, _ := netip.ParsePrefix(pool.GetRange()); pool.GetLength() > 0 {
+			named.pools = append(named.pools, p)
 		}
 	}
-	return named, nil
+	return named, err
 }
 
 // contains reports whether a is in the subnet, or in one of its pools.
 func (n namedSubnet) contains(a netip.Addr) bool {
-	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return p.Contains(a) })
+	hasAddress := func(p netip.Prefix) bool { return p.Contains(a) }
+	return hasAddress(n.prefix) || slices.ContainsFunc(n.pools, hasAddress)
 }
 
 // isElsewhere reports whether --subnet excludes address a.
@@ -88,7 +87,7 @@ func (k *importJob) dropOtherSubnets(r *importer.Report) {
 // selectSubnets removes the leases that --subnet excludes. It reports each subnet that has no lease, because
 // its prefix may be mistyped.
 func (k *importJob) selectSubnets(all []importer.Lease) []importer.Lease {
-	namesIPv6 := slices.ContainsFunc(k.subnets, func(n namedSubnet) bool { return n[0].Addr().Is6() })
+	now, routers := k.now(), 0
 	selected := all[:0]
 	for _, l := range all {
 		if !k.isElsewhere(l.Addr) {
@@ -96,13 +95,17 @@ func (k *importJob) selectSubnets(all []importer.Lease) []importer.Lease {
 			continue
 		}
 		k.elsewhere++
-		if namesIPv6 && l.Bits > 0 {
-			k.delegated++
+		if l.Bits > 0 && l.Running(now) {
+			routers++
 		}
+	}
+	namesPool := slices.ContainsFunc(selected, func(l importer.Lease) bool { return l.Bits > 0 })
+	if !namesPool && slices.ContainsFunc(k.subnets, func(n namedSubnet) bool { return n.poolsUnknown }) {
+		k.unplaced = routers
 	}
 	for _, n := range k.subnets {
 		if !slices.ContainsFunc(selected, func(l importer.Lease) bool { return n.contains(l.Addr) }) {
-			at := importer.Place{File: k.leases[0], Line: 1, Column: 1, Element: "--subnet " + n[0].String()}
+			at := importer.Place{File: k.leases[0], Line: 1, Column: 1, Element: "--subnet " + n.prefix.String()}
 			k.report.Say(at, importer.Omitted, "no lease is in this prefix", "check the prefix and the file")
 		}
 	}

@@ -79,6 +79,9 @@ func (j *syncJob) readFiles(inv *invocation.Invocation, c *cobra.Command) error 
 	if err := j.convert(); err != nil {
 		return withRemedy(err, "let the provisioning system write the file, or correct its name or its permissions")
 	}
+	if err := j.fitSiteOptions(inv, c, importer.Changed); err != nil {
+		return err
+	}
 	if err := j.fitLevel(inv, c); err != nil {
 		return err
 	}

@@ -67,7 +67,8 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 func (t *translator) inheritedUpdates(e *element, obj *importer.Value) {
 	inherited, domain, usual := optionOf(t.root, "81"), optionOf(e, "15"), optionOf(t.root, "15")
 	servers := cmp.Or(optionOf(e, "6"), optionOf(t.root, "6"))
-	if inherited == nil || domain == nil || servers == nil || usual != nil && domainIn(usual) == domainIn(domain) {
+	hasOwnDomain := domain != nil && (usual == nil || domainIn(usual) != domainIn(domain))
+	if inherited == nil || servers == nil || !hasOwnDomain {
 		return
 	}
 	flags, _ := strconv.ParseUint(inherited.get("Value").text, 0, 32) // The server's level reports an error.
