@@ -157,4 +157,3 @@ func (v View) WithFileAge(c TakeLease, fileAge lease.Seconds) TakeLease {
 	}
 	return c
 }
-

@@ -116,6 +116,20 @@ func TestSubnetName_EveryCommand(t *testing.T) {
 		"user add":           "bob --no-password --dry-run -o json --subnet",
 		"user update":        "ada --dry-run -o json --subnet",
 	}
+	for server, text := range map[string]string{
+		"isc":       "lease 10.71.0.50 { ends never; binding state active; hardware ethernet 02:67:00:00:00:50; }",
+		"dnsmasq":   "0 02:67:00:00:00:50 10.71.0.50 * *",
+		"microsoft": "IPAddress,ClientId,AddressState,Ends\n10.71.0.50,02-67-00-00-00-50,ActiveReservation,",
+		"kea": "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname\n" +
+			"10.71.0.50,02:67:00:00:00:50,,3600,1700003600,1,0,0,",
+	} {
+		file := filepath.Join(filepath.Dir(sheet), server+".leases")
+		if err := os.WriteFile(file, []byte(text+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		arguments["import "+server] = "--dry-run --leases " + file + " --subnet"
+		arguments["export "+server+" leases"] = "--subnet"
+	}
 	paths := subnetCommands(commandTree())
 	if len(paths) != len(arguments) {
 		t.Errorf("these commands accept a subnet: %q; want those of this test", paths)

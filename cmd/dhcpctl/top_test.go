@@ -124,7 +124,7 @@ func TestImport_ReportsTheLinesOfAllPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := onTerminal(t, socket, 24, 200, "import", "kea", "--leases", file)
-	for _, want := range []string{"leases.csv:2", "lease 10.99.0.1", "3,000 of 3,001"} {
+	for _, want := range []string{"leases.csv:2", "lease 10.99.0.1", "3,001 of 3,001", "1 changed"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in %q", want, out)
 		}

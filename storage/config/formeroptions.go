@@ -27,8 +27,11 @@ func isSiteOption6(code uint16) bool {
 		code >= 105 && code <= 110 || code >= 114 && code <= 134
 }
 
-// redefines reports whether o gives a site's own meaning to an assigned code.
-func (o OptionDefinition) redefines() bool { return option.Assigned(o.Code) }
+// redefines reports whether o gives a site's own meaning to an assigned code. A reserved code is invalid at
+// every level.
+func (o OptionDefinition) redefines() bool {
+	return option.Assigned(o.Code) && !option.Reserved(o.Code)
+}
 
 // usesSiteOptions reports whether c needs feature.SiteOptions.
 func (c *Config) usesSiteOptions() bool {

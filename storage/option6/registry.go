@@ -142,7 +142,7 @@ var standard = [...]Def{
 	{
 		Code: 79, Name: "client-linklayer-addr", RFC: "RFC 6939",
 		Example: "{type: 1, address: hex:026700000001}",
-		Type: record(false, field("type", option.Uint16), field("address", option.Hex)),
+		Type:    record(false, field("type", option.Uint16), field("address", option.Hex)),
 	},
 	{Code: 80, Name: "link-address", Type: address, RFC: "RFC 6977", Example: `"2001:db8::9"`},
 	{Code: 81, Name: "radius", Type: octets, RFC: "RFC 7037", Example: "hex:0a"},
