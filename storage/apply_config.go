@@ -112,7 +112,9 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.awaitNewConfig(compiled)
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
 	s.distrustOverlapped(compiled)
+	former := s.config
 	s.config, s.text = compiled.Beside(s.reservations), next.text
+	s.markReservedImports(former)
 	s.unpin(next.pinnedBefore)
 	s.history = append(slices.Clone(s.history), Revision{
 		Revision: s.revision, Source: c.Source, Author: c.Author, Comment: c.Comment, Wall: c.Wall, At: s.clock,

@@ -121,6 +121,33 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 	return Result{Lease: next, Known: own, Imported: isRunning && !isRepeated && !s.before(feature.ImportEvents)}
 }
 
+// markReservedImports sets Lease.Reserved in the subnets that the configuration former lacked, as take would
+// have if the leases had come after their subnet.
+func (s *State) markReservedImports(former *config.Compiled) {
+	if s.before(feature.LeasesFirst) {
+		return
+	}
+	var added subnetSet
+	for _, sub := range s.config.Subnets() {
+		if _, had := former.SubnetOf(sub.Prefix.Addr()); !had {
+			added = append(added, sub.Prefix)
+			for _, pool := range sub.Delegating() {
+				added = append(added, pool.Prefix)
+			}
+		}
+	}
+	isUnmarked := func(l lease.Lease) bool {
+		sub, _ := s.config.SubnetOf(l.Addr)
+		_, reserved := sub.ReservationAt(l.Addr)
+		return reserved && l.Status == lease.Bound && !l.Reserved
+	}
+	for _, a := range s.leasedIn(added, isUnmarked) {
+		l, _ := s.leases.Get(a)
+		_, l.Reserved = s.reservedFor(&l)
+		s.leases.Put(l)
+	}
+}
+
 // importJitter is the time by which two imports of the same lease can differ, because its remaining time is
 // rounded, and is computed before the commit.
 const importJitter lease.Seconds = 2

@@ -149,3 +149,34 @@ func TestWithFileAge_KeepsANewerLease(t *testing.T) {
 	w.after(2*86400, Tick{})
 	w.must(aged(w, 1)) // The cluster's lease is older than the file.
 }
+
+func TestTakeLease_P5_GetsTheMarkOfItsReservationLater(t *testing.T) {
+	const own, foreign = "10.67.0.100", "10.67.0.101"
+	w := newWorld(t, nil)
+	w.must(take(1, own))
+	w.must(take(2, foreign))
+	w.must(SetConfig{Config: office(func(c *config.Config) {
+		c.Subnets[0].Reservations = []config.Reservation{
+			{Hardware: [][]byte{[]byte(client(1).CHAddr)}, Address: addr(own)},
+			{Hardware: [][]byte{[]byte(client(9).CHAddr)}, Address: addr(foreign)},
+		}
+	})})
+	if !w.lease(own).Reserved || w.lease(foreign).Reserved {
+		t.Errorf("got %+v and %+v, want the mark only for the reserved device", w.lease(own), w.lease(foreign))
+	}
+}
+
+// An imported allow list reserves a card without giving it anything.
+func TestBind_P1_BareReservationKeepsIdentifiersApart(t *testing.T) {
+	for level, want := range map[uint32]Refusal{
+		feature.BareReservations - 1: Granted, feature.BareReservations: InUse,
+	} {
+		w := newWorldAt(t, level, office(func(c *config.Config) {
+			c.Reservations = []config.Reservation{{Hardware: [][]byte{[]byte(client(1).CHAddr)}}}
+		}))
+		guest := selecting(1, "10.67.0.12")
+		w.must(guest)
+		guest.Client.Key = lease.ClientIDKey([]byte("guest"))
+		w.want(want, guest)
+	}
+}

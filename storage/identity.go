@@ -173,6 +173,9 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	if !c.s.before(feature.PinnedClients) && !mine.Address.IsValid() && !l.Has(c.htype, c.chaddr) {
 		return false // A reservation without an address may give its settings to several machines.
 	}
+	if mine.IsBare() && !c.s.before(feature.BareReservations) {
+		return false // An allow list says nothing about the hosts that share a card.
+	}
 	holder := c.s.config.IdentityOf(l.Client, l.Hardware(), "", nil)
 	theirs, ok := sub.DeviceFor(&holder)
 	return ok && theirs.Is(mine) && (c.s.before(feature.PinnedClients) || c.sharesReservation(sub.Link, &holder))

@@ -53,10 +53,11 @@ func (j *exportJob) command(c *cobra.Command, write func(io.Writer) error) *cobr
 		if err := j.read(c); err != nil {
 			return err
 		}
+		selected := len(j.leases)
 		if err := j.save(write); err != nil {
 			return err
 		}
-		return j.summarize()
+		return j.summarize(selected)
 	}
 	c.Flags().StringVar(&j.out, "out", "", "write to this new file (default: standard output)")
 	c.Flags().StringSliceVar(&j.only, "subnet", nil,
@@ -148,10 +149,10 @@ func (j *exportJob) save(write func(io.Writer) error) error {
 	return nil
 }
 
-// summarize prints the counts, and returns an error if the format could not hold a running lease.
-func (j *exportJob) summarize() error {
+// summarize prints the counts, and returns an error if the export lacks one of the selected leases.
+func (j *exportJob) summarize(selected int) error {
 	left := j.report.LeftOut.Total()
-	fmt.Fprintln(j.inv.Err, output.Count(uint64(len(j.leases))-left, "lease"), "exported")
+	fmt.Fprintln(j.inv.Err, output.Count(uint64(selected)-left, "lease"), "exported")
 	list := func(format string, reasons exporter.Reasons) {
 		for _, r := range reasons {
 			fmt.Fprintf(j.inv.Err, format, output.Count(r.Count, "lease"), r.First, r.Why)

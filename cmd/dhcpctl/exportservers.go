@@ -75,8 +75,8 @@ func exportKea(inv *invocation.Invocation) *cobra.Command {
 		Long: `Export the leases as a CSV file for Kea's memfile backend.
 
 Kea identifies subnets by ID. The export uses the kea-id of each subnet, or the IDs in
-the Kea configuration file that you give with --ids. With --ids, only the subnets of that
-file are exported. Subnets that have no ID are numbered in ascending order, and Kea then
+the Kea configuration file that you give with --ids. That file must have the subnets of all
+exported leases. Subnets that have no ID are numbered in ascending order, and Kea then
 needs the setting "sanity-checks": {"lease-checks": "fix"}. That setting does not correct
 delegated prefixes, so their subnets need IDs.`,
 		Example: `  dhcpctl export kea leases --ids kea-dhcp4.conf --out kea-leases4.csv
@@ -144,7 +144,8 @@ func (j *exportJob) keepSubnetsOf(conf *config.Compiled, ids map[netip.Prefix]ui
 		if s, ok := conf.SubnetOf(l.Addr); ok {
 			l.Subnet = s.Home().Prefix
 		} else if ids[l.Subnet] == 0 {
-			j.skipped.Add(&l, "in no subnet of "+file)
+			j.report.LeftOut.Add(&l, "in no subnet of "+file+": add the subnet there, or name the others with "+
+				"--subnet")
 			continue
 		}
 		kept = append(kept, l)

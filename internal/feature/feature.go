@@ -224,6 +224,8 @@ const (
 	// PrefixBlocks lets a command block a vendor prefix. Earlier releases enforce such a block, but do not keep
 	// it when they apply a file.
 	PrefixBlocks = 12
+	// BareReservations keeps the identifiers of a card apart if its reservation gives it nothing.
+	BareReservations = 12
 	// LeasesFirst stores an imported lease although no subnet contains its address yet.
 	LeasesFirst = 12
 	// VaryingImports stores the mark of an imported lease whose client may omit its identifier.

@@ -35,7 +35,8 @@ type Lease struct {
 	OptionalID bool
 	// Guessed is set if the file does not show when the client was last served.
 	Guessed bool
-	// FileAge is the number of seconds by which CountFromNewest has postponed the times of the lease.
+	// FileAge is the age of the file's newest entry in seconds. CountFromNewest has postponed the times of the
+	// lease by as much, unless it has Ended.
 	FileAge uint32
 }
 
@@ -76,7 +77,12 @@ func (l *Lease) Unit() string {
 func (l *Lease) Heard() int64 { return l.Expire - int64(l.Lifetime) }
 
 // written is Heard by the clock of the old server.
-func (l *Lease) written() int64 { return l.Heard() - int64(l.FileAge) }
+func (l *Lease) written() int64 {
+	if l.Ended {
+		return l.Heard()
+	}
+	return l.Heard() - int64(l.FileAge)
+}
 
 // Endless reports whether l is infinite.
 func (l *Lease) Endless() bool { return l.Lifetime == infinite }
@@ -113,6 +119,8 @@ type Leases struct {
 // address. Another reports such conflicts in the leases read so far, so call it after the last server, too.
 func (s *Leases) Another(now int64) {
 	s.now = now
+	s.first.countFromPartner(&s.byAddr, now)
+	s.byAddr.countFromPartner(&s.first, now)
 	var lost []Lease
 	s.first, s.byAddr = *s.merged(func(l Lease) { lost = append(lost, l) }), leaseSet{}
 	slices.SortFunc(lost, byUnit)
@@ -247,14 +255,39 @@ func (s *Leases) CountFromNewest(now int64) {
 		fileAge = min(max(now-newest, 0), infinite)
 	}
 	for _, l := range rows {
-		if l.Ended { // Its end is a fact, so it is never postponed.
-			l.Expire -= max(l.Heard()-now, 0)
-			continue
-		}
 		l.FileAge = uint32(fileAge)
-		l.Expire += fileAge
-		if !l.Guessed {
+		if !l.Ended { // The end of a lease that was released or reclaimed is a fact.
+			l.Expire += fileAge
+		}
+		if !l.Guessed || l.Ended {
 			l.Expire -= max(l.Heard()-now, 0)
+		}
+	}
+}
+
+// countFromPartner lets the leases of s count from the newest entry of partner, if that is the newer file and
+// knows what has happened to their address or their client since. Otherwise the file of a server that died
+// long ago would revive its last leases.
+func (s *leaseSet) countFromPartner(partner *leaseSet, now int64) {
+	if len(s.rows) == 0 {
+		return
+	}
+	latest := make(map[lease.Key]*Lease)
+	for _, l := range partner.all() {
+		if known := latest[l.Key()]; known == nil || known.written() < l.written() {
+			latest[l.Key()] = l
+		}
+	}
+	for _, l := range s.all() {
+		later, both := partner.get(l.unit())
+		hasPassed := both && later.written() >= l.written() && (later.Key() != l.Key() || !later.Running(now))
+		if moved := latest[l.Key()]; !both && moved != nil && l.Key() != "" {
+			later = *moved
+			hasPassed = later.written() > l.written()+int64(l.Lifetime)
+		}
+		if hasPassed && !l.Ended && later.FileAge < l.FileAge {
+			l.Expire -= int64(l.FileAge - later.FileAge)
+			l.FileAge = later.FileAge
 		}
 	}
 }

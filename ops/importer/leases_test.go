@@ -47,11 +47,15 @@ func TestCountFromNewest(t *testing.T) {
 	}
 }
 
-// The file of a server that died long ago looks fresh, but it loses against its partner's file.
+// The file of a server that died a day ago looks fresh. Its leases stay booked only where its partner knows
+// nothing later.
 func TestCountFromNewest_Pair(t *testing.T) {
-	const now = 1_800_000_000
-	dead := []Lease{row(1, 1, now-86400)}
-	alive := []Lease{row(1, 2, now-600), row(2, 3, now)}
+	const now, then = 1_800_000_000, 1_800_000_000 - 86400
+	freed := row(3, 3, then+3600)
+	freed.Ended = true
+	dead := []Lease{row(1, 1, then), row(2, 2, then), row(3, 3, then), row(4, 4, then), row(5, 5, then)}
+	alive := []Lease{row(1, 9, now-600), freed, row(4, 4, then), row(6, 2, now)}
+	want := []lease.Seconds{3000, 0, 0, 0, 3600, 3600}
 	for _, files := range [][][]Lease{{dead, alive}, {alive, dead}} {
 		var pair Leases
 		for _, rows := range files {
@@ -61,8 +65,13 @@ func TestCountFromNewest_Pair(t *testing.T) {
 			pair.CountFromNewest(now)
 			pair.Another(now)
 		}
-		if got := pair.All()[0]; got.Key() != alive[0].Key() || got.Left(now) != 3600 {
-			t.Errorf("got %v with %d s left, want %v with 3600 s", got.Key(), got.Left(now), alive[0].Key())
+		for i, l := range pair.All() {
+			if got := l.Left(now); got != want[i] {
+				t.Errorf("%v has %d s left, want %d", l.Addr, got, want[i])
+			}
+		}
+		if len(pair.Report.Entries) > 0 {
+			t.Errorf("got the report %v, want no conflict", pair.Report.Entries)
 		}
 	}
 }

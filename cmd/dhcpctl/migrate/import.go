@@ -87,7 +87,7 @@ const (
 const leasesHelp = `Import the leases before you apply the configuration, because the nodes answer clients as
 soon as they have a subnet. With --apply, the command keeps this order itself. To move one
 VLAN at a time, name its prefixes with --subnet. You can repeat the import. The exit code
-is 1 if the cluster cannot keep the address of a running lease for its client.`
+is 1 if the cluster refuses a running lease, or if --subnet matches no lease.`
 
 // ImportNoun returns the commands that import from other servers. importCSV is the verb for spreadsheets,
 // which belongs with the reservations and their sources.

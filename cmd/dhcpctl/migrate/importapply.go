@@ -54,7 +54,7 @@ func importEarlyLeases(inv *invocation.Invocation, c *cobra.Command, k *importJo
 	closed := make(map[netip.Prefix]bool)
 	for i := range early {
 		sub, _ := k.planned.SubnetOf(early[i].Addr)
-		closed[sub.Prefix] = true
+		closed[sub.Home().Prefix] = true
 	}
 	source, err := k.render(withClosedSubnets(k.made, closed))
 	if err != nil {
@@ -78,14 +78,18 @@ func importEarlyLeases(inv *invocation.Invocation, c *cobra.Command, k *importJo
 	return resp.GetRevision(), nil
 }
 
-// withClosedSubnets returns a copy of c in which some subnets neither assign nor refuse an address.
+// withClosedSubnets returns a copy of c in which some subnets assign no address, and send no DHCPNAK.
 func withClosedSubnets(c *config.Config, closed map[netip.Prefix]bool) *config.Config {
 	out := *c
 	out.Classes = append(slices.Clip(c.Classes), config.Class{Name: closedClass, Test: "false"})
 	out.Subnets = slices.Clone(c.Subnets)
 	for i := range out.Subnets {
-		if sub := &out.Subnets[i]; closed[sub.Prefix] {
-			sub.Classes = []string{closedClass}
+		sub := &out.Subnets[i]
+		if !closed[sub.Prefix] {
+			continue
+		}
+		sub.Classes = []string{closedClass}
+		if sub.Prefix.Addr().Is4() {
 			sub.Authoritative = new(false)
 		}
 	}

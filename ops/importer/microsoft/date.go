@@ -27,6 +27,7 @@ type dateTime struct {
 	order      dateOrder // the order that the text itself shows
 	clock      time.Duration
 	zone       *time.Location // nil if the text has no time zone
+	yearFirst  bool           // such a date says nothing about the order in other dates
 }
 
 var (
@@ -72,6 +73,7 @@ func parseDateTime(text string) (dateTime, error) {
 	switch longest := places[0][1] - places[0][0]; {
 	case longest == 4:
 		m.year, m.month, m.day, m.order = n[0], n[1], n[2], dayFirst
+		m.yearFirst = true
 	default:
 		if m.day, m.month, m.year = n[0], n[1], n[2]; m.year < 100 {
 			m.year += 2000

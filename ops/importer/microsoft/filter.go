@@ -98,7 +98,7 @@ func (t *translator) isEnabled(e *element, n int) bool {
 		t.Say(e.Place, importer.Omitted, e.name+" is neither true nor false, so the list bars no device",
 			"correct the value")
 	case n > 0:
-		t.SayFor(importer.ForOthers, e.Place, importer.Omitted,
+		t.SayFor(importer.ForOthers, e.Place, importer.Changed,
 			"the list is disabled, so Windows ignores its "+describeCount(n, "filter", "filters"),
 			"to use it, enable the list and export again")
 	}

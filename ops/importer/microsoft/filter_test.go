@@ -162,7 +162,7 @@ func TestFilters_ReportWhatDiffers(t *testing.T) {
 		onlyDeny + filterXML("Grey", "02-67-00-00-00-01", ""): "not imported: List is neither",
 		onlyDeny + card + card:                                "changed: the filter in line 3 has the same",
 		onlyDeny + "<Exempt>6</Exempt>":                       "Exempt: not imported",
-		noList + card:                                         "deny list: not imported: the list is disabled",
+		noList + card:                                         "deny list: changed: the list is disabled",
 		"<Deny>yes</Deny>" + card:                             "deny list: not imported: Deny is neither",
 		card:                                                  "deny list: not imported: Deny is neither",
 		onlyAllow:                                             "allow list for 02:67:00:00:00:0a: not imported",

@@ -33,6 +33,14 @@ const (
 // usualSeconds is the default lease time of Windows.
 const usualSeconds = 8 * 86400
 
+// unusedReservation is the state of a reservation whose device has never asked, perhaps because its address
+// was set by hand. Its address is held for reservationHold seconds, because a table of reservations can be
+// imported only after the pools have opened.
+const (
+	unusedReservation = "inactivereservation"
+	reservationHold   = 86400
+)
+
 // byCommand is the remedy for a file that lacks information.
 const byCommand = "export the leases with the command in docs/operations/migrate-windows.md"
 
@@ -227,7 +235,7 @@ func orderOfAll(name string, rows []row) (dateOrder, error) {
 	for _, r := range rows {
 		m, err := parseDateTime(r.endOf())
 		switch {
-		case err != nil || m.year >= endlessYear:
+		case err != nil || m.year >= endlessYear || m.yearFirst:
 		case m.order == anyOrder && doubtful.line == 0:
 			doubtful = r
 		case m.order == anyOrder || m.day == m.month || order == m.order:
@@ -253,8 +261,12 @@ func leaseOf(l *importer.Lease, now int64, fields map[string]string, order dateO
 	if l.Addr, err = netip.ParseAddr(fields[columnAddress]); err != nil || !l.Addr.Is4() {
 		return false, true, fmt.Errorf("%.40q is not an IPv4 address", fields[columnAddress])
 	}
-	switch state := strings.ToLower(fields[columnState]); state {
-	case "active", "activereservation", "expired", "inactive", "doomed":
+	state := strings.ToLower(fields[columnState])
+	if state == "offered" || state == unusedReservation && fields[columnClient] == "" {
+		return false, true, nil
+	}
+	switch state {
+	case "active", "activereservation", unusedReservation, "expired", "inactive", "doomed":
 		shown, ok := octetsOf(fields[columnClient])
 		if !ok {
 			return false, true, fmt.Errorf("ClientId %.60q is not in the form 02-67-00-00-00-01", fields[columnClient])
@@ -271,10 +283,14 @@ func leaseOf(l *importer.Lease, now int64, fields map[string]string, order dateO
 		l.Hostname, _ = importer.Hostname(fields[columnHostname])
 	case "declined": // The client and host name columns contain only placeholders.
 		l.Declined = true
-	case "offered", "inactivereservation":
-		return false, true, nil
 	default:
 		return false, true, fmt.Errorf("unknown AddressState %.40q", fields[columnState])
+	}
+	if state == unusedReservation {
+		l.Hostname = "" // The device may not exist, so it gets no name in the DNS.
+		l.Guessed = true
+		l.SetTimes(now, now+reservationHold)
+		return true, true, nil
 	}
 	certain, err = timesOf(l, now, fields, order)
 	return err == nil, certain, err

@@ -162,3 +162,24 @@ func FuzzReadLeases(f *testing.F) {
 		}
 	})
 }
+
+func TestReadLeases_UnusedReservation(t *testing.T) {
+	const row = "192.0.2.8,02-67-00-00-00-08,printer,InactiveReservation,,3600\n"
+	in := new(importer.Leases)
+	if err := microsoft.ReadLeases("leases.csv", []byte(header+row), ten, in); err != nil {
+		t.Fatal(err)
+	}
+	if all := in.All(); len(all) != 1 || all[0].Left(ten) != 86400 || all[0].Hostname != "" || !all[0].OptionalID {
+		t.Errorf("got %+v, want the address held for a day, without a name", all)
+	}
+}
+
+// A date that begins with its year does not show whether the day or the month comes first in other dates.
+func TestReadLeases_MixedDates(t *testing.T) {
+	const rows = "192.0.2.1,02-67-00-00-00-01,,Active,2026-03-26 11:00:00Z,3600\n" +
+		"192.0.2.2,02-67-00-00-00-02,,Active,3/4/2026 22:30,3600\n"
+	err := microsoft.ReadLeases("leases.csv", []byte(header+rows), ten, new(importer.Leases))
+	if err == nil || !strings.Contains(err.Error(), "whether the day or the month comes first") {
+		t.Errorf("got %v, want an error for the ambiguous date", err)
+	}
+}

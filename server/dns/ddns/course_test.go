@@ -237,7 +237,7 @@ func TestCourse_OverwriteDoesNotTrustItsQuery(t *testing.T) {
 	}{
 		{"a server has taken the name", "10.67.1.9", "10.67.0.10", ddns.Static, "10.67.0.10"},
 		{"a server has joined the name", "10.67.1.9", "10.67.0.10 10.67.1.9", ddns.Static, "10.67.0.10 10.67.1.9"},
-		{"a server has taken a free name", "", "2001:db8::10", ddns.Static, "2001:db8::10"},
+		{"a server has taken a free name", "", "10.67.0.10", ddns.Static, "10.67.0.10"},
 		{"a client has taken the name", "10.67.1.9", "10.67.1.8", ddns.Stands, "10.67.1.5"},
 		{"the name is gone", "10.67.1.9", "", ddns.Stands, "10.67.1.5"},
 		{"a wildcard", "10.67.0.10", "", ddns.Stands, "10.67.1.5"},

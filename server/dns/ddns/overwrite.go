@@ -51,9 +51,9 @@ func (c *Course) lookAgain() Step {
 
 // marksServer reports whether a, which is an address of the name, shows that the name belongs to a host with
 // a static address. A DHCPv4 client can form its own IPv6 address (RFC 4862). So where the cluster assigns no
-// IPv6 addresses, the A records alone decide whether they may be replaced.
+// IPv6 addresses, an AAAA record does not keep a client from its A record.
 func (c *Course) marksServer(a netip.Addr) bool {
-	if a.Is6() && c.Addr.Is4() && slices.ContainsFunc(c.seen, netip.Addr.Is4) {
+	if a.Is6() && c.Addr.Is4() {
 		if s, ok := c.Config.SubnetOf(a); !ok || s.Delegates || len(s.Pools) == 0 {
 			return false
 		}

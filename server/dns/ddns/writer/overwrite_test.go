@@ -93,6 +93,7 @@ func TestWriter_OverwriteSparesServers(t *testing.T) {
 		{"a pool of the other family", "10.67.9.9", six, "10.67.9.9 " + six},
 		{"a reserved address", "10.67.0.200", four, four},
 		{"a host that has made its own IPv6 address", "10.67.9.9 2001:db8:1::9", four, four + " 2001:db8:1::9"},
+		{"such a host after the end of its lease", "2001:db8:1::9", four, four + " 2001:db8:1::9"},
 
 		{"a server in the subnet", "10.67.0.10", four, spared},
 		{"a server elsewhere", "192.0.2.10", four, spared},
@@ -102,7 +103,7 @@ func TestWriter_OverwriteSparesServers(t *testing.T) {
 		{"a server in a delegated prefix", "2001:db8:6800:100::10", six, spared},
 		{"an IPv4 server and a DHCPv6 client", "10.67.0.10", six, spared},
 		{"an IPv4 server that uses DHCPv6", "192.0.2.10 2001:db8:67::9", six, spared},
-		{"an IPv6 server and a DHCPv4 client", "2001:db8:1::10", four, spared},
+		{"an IPv6 server and a DHCPv4 client", "2001:db8:67::1:10", four, spared},
 		{"an IPv6 server that uses DHCPv4", "10.67.9.9 2001:db8:67::1:10", four, spared},
 	} {
 		for _, marked := range []bool{true, false} {
