@@ -161,6 +161,13 @@ func (k *importJob) noteRefused(l *importer.Lease, r *adminv1.ImportedResult, no
 	k.report.Lose(importer.LeaseKind, placeOf(l), r.GetReason(), todo)
 }
 
+// risksDuplicates reports whether the cluster may lack running leases of the subnets that it is about to
+// serve.
+func (k *importJob) risksDuplicates() bool {
+	matchesNothing := len(k.subnets) > 0 && k.takes == 0
+	return matchesNothing || k.unprotected > 0 || k.unplaced > 0
+}
+
 // adviseOnLeases says what the import of leases has left to do.
 func (k *importJob) adviseOnLeases(inv *invocation.Invocation) {
 	advise := func(n int, format string) {

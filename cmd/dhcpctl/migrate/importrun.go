@@ -118,8 +118,7 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 		fmt.Fprintln(inv.Err, "nothing was written or applied (--strict)")
 	}
 	k.adviseOnLeases(inv)
-	matchesNothing := len(k.subnets) > 0 && k.takes == 0
-	if matchesNothing || k.unprotected+k.unplaced > 0 || k.strict && k.report.Count(importer.Omitted)+k.uncovered > 0 {
+	if k.risksDuplicates() || k.strict && k.report.Count(importer.Omitted)+k.uncovered > 0 {
 		return invocation.Exit(invocation.ExitRefused)
 	}
 	return nil
