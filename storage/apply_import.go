@@ -184,3 +184,13 @@ func (v View) WithFileAge(c TakeLease, fileAge lease.Seconds) TakeLease {
 	}
 	return c
 }
+
+// WithGuessedAge returns import c for a lease file that does not show when the client was last served. A
+// running lease of that client counts as newer, so the import only extends its booking.
+func (v View) WithGuessedAge(c TakeLease) TakeLease {
+	l, _ := v.s.leases.At(c.Addr, c.Bits, v.s.clock)
+	if l.StatusAt(v.s.clock) == lease.Bound && v.s.heldBy(&l, &c.Client) {
+		c.Age = lease.Infinite - 1
+	}
+	return c
+}

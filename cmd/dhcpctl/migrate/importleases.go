@@ -195,6 +195,7 @@ func importedLease(l *importer.Lease, now int64) *adminv1.ImportedLease {
 		Declined:           l.Declined,
 		RelayAgentInfo:     l.RelayInfo,
 		IdentifierOptional: l.OptionalID,
+		AgeGuessed:         l.Guessed,
 		Age:                durationpb.New(time.Duration(l.Age(now)) * time.Second),
 	}
 	if key := l.Key(); key != "" {

@@ -2570,7 +2570,10 @@ type ImportedLease struct {
 	IdentifierOptional bool `protobuf:"varint,10,opt,name=identifier_optional,json=identifierOptional,proto3" json:"identifier_optional,omitempty"`
 	// file_age is the age of the newest entry of the lease file, if remaining and age count from that entry
 	// instead of from the present. It keeps an old file from replacing a newer lease.
-	FileAge       *durationpb.Duration `protobuf:"bytes,11,opt,name=file_age,json=fileAge,proto3" json:"file_age,omitempty"`
+	FileAge *durationpb.Duration `protobuf:"bytes,11,opt,name=file_age,json=fileAge,proto3" json:"file_age,omitempty"`
+	// age_guessed is true if the other server does not show when it has last served the client. The import then
+	// only extends the booking of a lease that the client has in the cluster.
+	AgeGuessed    bool `protobuf:"varint,12,opt,name=age_guessed,json=ageGuessed,proto3" json:"age_guessed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2680,6 +2683,13 @@ func (x *ImportedLease) GetFileAge() *durationpb.Duration {
 		return x.FileAge
 	}
 	return nil
+}
+
+func (x *ImportedLease) GetAgeGuessed() bool {
+	if x != nil {
+		return x.AgeGuessed
+	}
+	return false
 }
 
 type ImportLeasesRequest struct {
@@ -3064,7 +3074,7 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\"{\n" +
 	"\x13RenewLeasesResponse\x12,\n" +
 	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x126\n" +
-	"\x06result\x18\x02 \x01(\x0e2\x1e.port67.admin.v1.RenewalResultR\x06result\"\xd5\x03\n" +
+	"\x06result\x18\x02 \x01(\x0e2\x1e.port67.admin.v1.RenewalResultR\x06result\"\xf6\x03\n" +
 	"\rImportedLease\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12)\n" +
@@ -3078,7 +3088,9 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\x10relay_agent_info\x18\t \x01(\fR\x0erelayAgentInfo\x12/\n" +
 	"\x13identifier_optional\x18\n" +
 	" \x01(\bR\x12identifierOptional\x124\n" +
-	"\bfile_age\x18\v \x01(\v2\x19.google.protobuf.DurationR\afileAge\"r\n" +
+	"\bfile_age\x18\v \x01(\v2\x19.google.protobuf.DurationR\afileAge\x12\x1f\n" +
+	"\vage_guessed\x18\f \x01(\bR\n" +
+	"ageGuessed\"r\n" +
 	"\x13ImportLeasesRequest\x126\n" +
 	"\x06leases\x18\x01 \x03(\v2\x1e.port67.admin.v1.ImportedLeaseR\x06leases\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"\xae\x01\n" +

@@ -44,6 +44,9 @@ func (s *Service) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesReq
 			if age := l.GetFileAge(); age != nil {
 				commands[i] = v.WithFileAge(commands[i], spanOf(age))
 			}
+			if l.GetAgeGuessed() {
+				commands[i] = v.WithGuessedAge(commands[i])
+			}
 		}
 		if req.GetValidateOnly() {
 			results = v.DryRunImport(commands)
