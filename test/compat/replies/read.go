@@ -74,15 +74,15 @@ func fromJSON(name string, value any) any {
 }
 
 // elementName names alarms and findings by their kind, audit records by their number, DNS names by their
-// address, and settings by their key, so that one more element is one difference. The elements of other lists
-// are named by their index.
+// address, options by their code, and settings by their key, so that one more element is one difference. The
+// elements of other lists are named by their index.
 func elementName(list string, index int, element any) string {
 	fields, _ := element.(map[string]any)
 	alarm, _ := fields["alarm"].(map[string]any)
 	names := map[string][]any{
 		"alarms": {fields["kind"]}, "entries": {alarm["kind"]}, "records": {fields["number"]},
 		"findings": {fields["kind"], alarm["kind"], fields["check"]},
-		"names":    {fields["address"]}, "values": {fields["key"]},
+		"names":    {fields["address"]}, "values": {fields["key"]}, "options": {fields["code"]},
 	}
 	for _, name := range names[list] {
 		if name != nil && name != "" {

@@ -65,14 +65,6 @@
   path: '^/port67_impairments\{kind="source"\}'
   part: '[01]'
 
-# Former names
-- why: The fields way and rungs were former names of auth_method and candidates.
-  path: '^/out/way$|/rungs$'
-  optional: true
-- why: These metrics were former names of port67_pool_used_addresses and port67_raft_failure_tolerance.
-  path: '^/(TYPE )?port67_(pool_held_addresses|raft_losses_bearable)\b'
-  optional: true
-
 # Changed defaults
 - why: The new release pings free addresses, and the host of the clients answers for all of them.
   path: '^/port67_probes_total\{result="in_use"\}'
