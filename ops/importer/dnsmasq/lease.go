@@ -57,6 +57,10 @@ func ReadLeases(name string, src []byte, now int64, to *importer.Leases) error {
 			clockless = lease
 		}
 	}
+	if !found { // dnsmasq empties the file whenever it rewrites it, so a copy can lack all leases.
+		return &importer.SyntaxError{File: name, Line: 1, Column: 1,
+			Text: "the file is empty: copy it again, or omit --leases if dnsmasq has no leases"}
+	}
 	if clockless.Line > 0 {
 		element := "lease " + clockless.Addr.String()
 		at := importer.Place{File: name, Line: clockless.Line, Column: 1, Element: element}

@@ -56,6 +56,9 @@ duid 00:01:00:01:2a:00:00:00:02:67:00:00:00:01
 			t.Errorf("no %q in\n%s", want, report)
 		}
 	}
+	if err := dnsmasq.ReadLeases("f", []byte("\n"), ten, in); err == nil {
+		t.Error("an empty file is accepted, want an error")
+	}
 	if err := dnsmasq.ReadLeases("f", []byte("lease 192.0.2.1 {\n"), ten, in); err == nil {
 		t.Error("a dhcpd lease file was accepted")
 	}

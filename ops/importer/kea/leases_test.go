@@ -163,6 +163,7 @@ func TestLeases_NoLeaseFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"address,duid,valid_lifetime\n": "found 3 columns, expected at least 12: this is not a memfile of kea-dhcp6",
 		"lease 10.0.0.1 {\n":            `column 1 is "lease 10.0.0.1 {"`,
+		"\n":                            "f:1:1: the file is empty",
 		"address,hwaddr\n":              "2 columns, expected at least 9",
 		strings.Repeat("x", 2<<20):      "is this a lease file?",
 	} {

@@ -112,6 +112,10 @@ func ReadLeases(file string, r io.Reader, to *importer.Leases) error {
 	if err := lines.Err(); err != nil {
 		return fmt.Errorf("%s:%d: %w: is this a lease file?", file, n+1, err)
 	}
+	if columns.names == nil {
+		return &importer.SyntaxError{File: file, Line: 1, Column: 1,
+			Text: "the file is empty, but Kea always writes a line of headings: copy the file again"}
+	}
 	return nil
 }
 
