@@ -24,11 +24,13 @@ func (s *State) raise(l *lease.Lease, span lease.Seconds, pool *config.CompiledP
 	l.Reusable = max(l.Reusable, rest(l.Booked, s.clock, s.booking()))
 }
 
+var defaultBooking = config.DefaultBooking()
+
 // booking returns the settings of bookings. A cluster can have imported leases before its first
 // configuration.
 func (s *State) booking() *config.Booking {
 	if s.config == nil {
-		return new(config.DefaultBooking())
+		return &defaultBooking
 	}
 	return &s.config.Booking
 }

@@ -83,13 +83,11 @@ type prefixSet struct {
 func (j *exportJob) parseSubnets(c *cobra.Command) (*prefixSet, error) {
 	set := &prefixSet{used: make(map[netip.Prefix]bool)}
 	for i, text := range j.only {
-		p, err := j.prefixOf(c, text)
+		p, err := j.inv.SubnetPrefix(c, text)
 		j.only[i] = p.String()
 		switch {
 		case err != nil:
 			return nil, err
-		case p != p.Masked():
-			return nil, cli.Usagef(c, "--subnet %s: has host bits set: did you mean %s", text, p.Masked())
 		case j.separate && p.Addr().Is6() != j.ipv6:
 			return nil, cli.Usagef(c, "--subnet %s: export IPv4 without --ipv6, and IPv6 with --ipv6", text)
 		}
@@ -99,19 +97,6 @@ func (j *exportJob) parseSubnets(c *cobra.Command) (*prefixSet, error) {
 		}
 	}
 	return set, nil
-}
-
-// prefixOf reads a prefix, or the name of a configured subnet.
-func (j *exportJob) prefixOf(c *cobra.Command, text string) (netip.Prefix, error) {
-	if p, err := netip.ParsePrefix(text); err == nil {
-		return p, nil
-	}
-	resp, err := invocation.Call(j.inv, c, adminv1.NewSubnetServiceClient, adminv1.SubnetServiceClient.GetSubnet,
-		&adminv1.GetSubnetRequest{Prefix: text, Stale: j.inv.Stale})
-	if err != nil {
-		return netip.Prefix{}, err
-	}
-	return netip.ParsePrefix(resp.GetSubnet().GetPrefix())
 }
 
 // selects reports whether a prefix of the set contains the address or the whole subnet of l.

@@ -237,8 +237,7 @@ its key in the configuration file, with the level at which it is set.`,
 		Example: "  dhcpctl subnet show 10.67.0.0/16",
 		Args:    cli.Exactly("PREFIX"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient,
-				adminv1.SubnetServiceClient.GetSubnet, &adminv1.GetSubnetRequest{Prefix: args[0], Stale: inv.Stale})
+			resp, err := inv.Subnet(c, args[0])
 			if err != nil {
 				return err
 			}

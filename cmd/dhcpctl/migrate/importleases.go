@@ -147,7 +147,7 @@ func (k *importJob) noteStored(l *importer.Lease, r *adminv1.ImportedResult) {
 func (k *importJob) noteRefused(l *importer.Lease, r *adminv1.ImportedResult, now int64) {
 	isAtRisk := l.Running(now) && !l.Declined && !r.GetNodeAddress()
 	todo := "see dhcpctl lease show " + r.GetAddress()
-	if r.GetReason() == storage.WhyNoSubnet {
+	if r.GetReason() == storage.WhyNoSubnet { // Nodes of release 1.2.0 send only this text.
 		if _, isPlanned := k.planned.SubnetOf(l.Addr); isPlanned && k.apply {
 			k.early = append(k.early, *l)
 			return

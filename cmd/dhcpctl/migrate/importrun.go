@@ -127,8 +127,11 @@ func runImport(inv *invocation.Invocation, c *cobra.Command, k *importJob) error
 // read reads the configuration and the leases.
 func (k *importJob) read(inv *invocation.Invocation, c *cobra.Command, leases *importer.Leases) error {
 	if k.config != "" {
-		if err := k.readConfigForImport(inv, c); err != nil {
+		if err := k.readConfig(inv, c); err != nil {
 			return err
+		}
+		if len(k.leases) > 0 {
+			k.planned, _ = config.Compile(k.made) // The importer has validated it.
 		}
 	}
 	if err := k.resolveSubnets(inv, c); err != nil {
@@ -163,26 +166,17 @@ func (k *importJob) readLeaseFiles(leases *importer.Leases) error {
 	return nil
 }
 
-// readConfigForImport is readConfig for the cluster that gets the configuration or the leases.
-func (k *importJob) readConfigForImport(inv *invocation.Invocation, c *cobra.Command) error {
+// readConfig converts the configuration file, and renders the result.
+func (k *importJob) readConfig(inv *invocation.Invocation, c *cobra.Command) error {
 	if err := k.convertConfig(); err != nil {
 		return err
 	}
 	if k.apply {
-		if err := k.fitSiteOptions(inv, c, importer.Omitted); err != nil {
+		level, err := k.clusterLevel(inv, c)
+		if err != nil {
 			return err
 		}
-	}
-	if len(k.leases) > 0 {
-		k.planned, _ = config.Compile(k.made) // The importer has validated it.
-	}
-	return k.write()
-}
-
-// readConfig converts the configuration file, and renders the result.
-func (k *importJob) readConfig() error {
-	if err := k.convertConfig(); err != nil {
-		return err
+		k.fitSiteOptions(level, importer.Omitted)
 	}
 	return k.write()
 }

@@ -9,10 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/cmd/dhcpctl/invocation"
-	"port67/cmd/internal/cli"
-	"port67/internal/textfile"
 	"port67/ops/importer"
-	adminv1 "port67/proto/admin/v1"
 )
 
 // namedSubnet is a value of --subnet.
@@ -27,7 +24,7 @@ type namedSubnet struct {
 // resolveSubnets reads the values of --subnet.
 func (k *importJob) resolveSubnets(inv *invocation.Invocation, c *cobra.Command) error {
 	for _, text := range k.subnetFlags {
-		named, err := k.resolveSubnet(inv, c, textfile.Trim(text))
+		named, err := k.resolveSubnet(inv, c, text)
 		if err != nil {
 			return err
 		}
@@ -36,15 +33,11 @@ func (k *importJob) resolveSubnets(inv *invocation.Invocation, c *cobra.Command)
 	return nil
 }
 
-// resolveSubnet reads a prefix, or the name of one of the cluster's subnets.
+// resolveSubnet reads one value, and finds its pools of delegated prefixes.
 func (k *importJob) resolveSubnet(inv *invocation.Invocation, c *cobra.Command, text string,
 ) (named namedSubnet, err error) {
-	named.prefix, _ = netip.ParsePrefix(text) // The node explains a text that is neither a prefix nor a name.
-	switch p := named.prefix; {
-	case p.IsValid() && p != p.Masked():
-		return named, cli.Usagef(c, "--subnet: %s has host bits set: did you mean %s", p, p.Masked())
-	case p.Addr().Is4():
-		return named, nil
+	if named.prefix, err = inv.SubnetPrefix(c, text); err != nil || named.prefix.Addr().Is4() {
+		return named, err
 	}
 	if sub, ok := k.planned.SubnetOf(named.prefix.Addr()); ok && sub.Prefix == named.prefix {
 		for _, pool := range sub.Delegating() {
@@ -52,15 +45,13 @@ func (k *importJob) resolveSubnet(inv *invocation.Invocation, c *cobra.Command, 
 		}
 		return named, nil
 	}
-	resp, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient, adminv1.SubnetServiceClient.GetSubnet,
-		&adminv1.GetSubnetRequest{Prefix: text})
-	if named.prefix.IsValid() && status.Code(err) == codes.NotFound {
+	resp, err := inv.Subnet(c, named.prefix.String())
+	if status.Code(err) == codes.NotFound {
 		named.poolsUnknown = true
 		return named, nil
 	}
-	named.prefix, _ = netip.ParsePrefix(resp.GetSubnet().GetPrefix()) // The node has formatted both prefixes.
 	for _, pool := range resp.GetSubnet().GetPools() {
-		if p, _ := netip.ParsePrefix(pool.GetRange()); pool.GetLength() > 0 {
+		if p, _ := netip.ParsePrefix(pool.GetRange()); pool.GetLength() > 0 { // The node has formatted it.
 			named.pools = append(named.pools, p)
 		}
 	}

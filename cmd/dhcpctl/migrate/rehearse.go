@@ -113,7 +113,7 @@ func runRehearsal(inv *invocation.Invocation, c *cobra.Command, j *rehearseJob) 
 		return err
 	}
 	defer j.inputs.Reset()
-	k, err := j.importJob()
+	k, err := j.importJob(inv, c)
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (j *rehearseJob) options(c *cobra.Command) (o rehearse.Options, err error) 
 }
 
 // importJob recognizes the old server, and converts its configuration.
-func (j *rehearseJob) importJob() (*importJob, error) {
+func (j *rehearseJob) importJob(inv *invocation.Invocation, c *cobra.Command) (*importJob, error) {
 	b, err := j.inputs.Named(j.from[0], readtext.Records) // An export of Windows may contain the leases.
 	if err != nil {
 		return nil, err
@@ -232,7 +232,7 @@ func (j *rehearseJob) importJob() (*importJob, error) {
 	k.duids = j.duids
 	k.files = &j.inputs
 	k.host = k.thisHost()
-	if err := k.readConfig(); err != nil {
+	if err := k.readConfig(inv, c); err != nil {
 		return nil, err
 	}
 	if j.config != "" {

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/cmd/dhcpctl/invocation"
-	"port67/internal/feature"
 	"port67/internal/readtext"
 	"port67/internal/textfile"
 	"port67/ops/importer"
@@ -79,32 +78,12 @@ func (j *syncJob) readFiles(inv *invocation.Invocation, c *cobra.Command) error 
 	if err := j.convert(); err != nil {
 		return withRemedy(err, "let the provisioning system write the file, or correct its name or its permissions")
 	}
-	if err := j.fitSiteOptions(inv, c, importer.Changed); err != nil {
+	level, err := j.clusterLevel(inv, c)
+	if err != nil {
 		return err
 	}
-	if err := j.fitLevel(inv, c); err != nil {
-		return err
-	}
+	j.fitLevel(level)
 	return j.addSite(inv, site)
-}
-
-// fitLevel rewrites the converted configuration for a cluster whose upgrade is not finalized, because nobody
-// can write the generated files differently. It asks the cluster only if the level matters.
-func (j *syncJob) fitLevel(inv *invocation.Invocation, c *cobra.Command) error {
-	needed, _ := j.made.Level()
-	if needed < feature.GUIDs && len(j.made.UninheritedAt(feature.VendorSubOptions-1)) == 0 {
-		return nil
-	}
-	st, err := inv.Status(c)
-	if err != nil || st.GetLevel() >= feature.GUIDs {
-		return err
-	}
-	if waiting := j.made.WriteForLevel10(); waiting > 0 {
-		j.report.Say(importer.Place{File: j.config}, importer.Changed,
-			fmt.Sprintf("IPv6 reservations cannot name a GUID below feature level %d, so %d of them lack their GUIDs",
-				feature.GUIDs, waiting), "finalize the upgrade")
-	}
-	return nil
 }
 
 // withRemedy adds a remedy to an error of the file system.
