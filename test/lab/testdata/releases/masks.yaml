@@ -38,45 +38,10 @@
   path: '^/out/11$'
   optional: true
 
-# Lists
-- why: The export of leases has the further columns vendor_class and guid.
-  question: '^sh dhcpctl export csv'
-  path: '^/out'
-  part: '(?m)(,vendor_class,guid|,*)\r?$'
-- why: The table of reservations shows a printable place as text.
-  question: '^dhcpctl reservation list'
-  path: '/CLIENT$'
-  part: '(circuit|relay)-id:.+'
-
 # Alarms
 - why: An alarm links to the section of the manual that has its remedy, and the manual is part of each release.
   path: '/page$'
   part: '[\w/-]+\.md(#[\w-]+)?'
-- why: The advice for a full pool also names the size of a pool for network boot.
-  path: '/(REMEDY|advice/\d+|outcome_advice)$'
-  part: '(; a pool for network boot must hold [\w ]+)?\."?$'
-- why: The sync that questions.txt lets fail raises an alarm.
-  only: finalized
-  question: '^GET /v1/alarms$'
-  path: '^/out/alarms/sync_stale$'
-  optional: true
-- why: The metric counts the same alarm.
-  only: finalized
-  path: '^/port67_impairments\{kind="source"\}'
-  part: '[01]'
-
-# Changed defaults
-- why: The new release pings free addresses, and the host of the clients answers for all of them.
-  path: '^/port67_probes_total\{result="in_use"\}'
-  part: '\d+'
-- why: explain passes over the addresses that have answered a ping within the last minute.
-  question: 'offer.sh 70 # after the deletion'
-  path: '^/out/1$'
-  part: '(19|2[0-6])$'
-- why: A draft begins with the heading of its revision.
-  question: '^POST /v1/\w+:draft'
-  path: '^/out/source$'
-  part: '^"(# Revision 6 of the configuration(\\n|\n))?'
 
 # The clock
 - why: Kea's lifetime of a stored lease includes the time for which the copy was stopped.
