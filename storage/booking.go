@@ -30,7 +30,7 @@ var defaultBooking = config.DefaultBooking()
 // configuration.
 func (s *State) booking() *config.Booking {
 	if s.config == nil {
-		return &defaultBooking
+		return new(defaultBooking)
 	}
 	return &s.config.Booking
 }

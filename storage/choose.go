@@ -171,6 +171,23 @@ func (c *linkClient) freeIn(pool *config.CompiledPool, owned *lease.BucketSet, t
 	return netip.Addr{}, false
 }
 
+// isWithheld reports whether the search for a free address skips a, because it is the address of a member, or
+// of a host that the configuration names. The only address of a pool is meant for that host.
+func (s *State) isWithheld(a netip.Addr) bool {
+	if s.isOwn(a) {
+		s.passedWithheld(a)
+		return true
+	}
+	if s.before(feature.NamedHosts) || !s.config.NamesHost(a) {
+		return false
+	}
+	if pool, ok := s.config.PoolOf(a); !ok || pool.Size() == 1 || pool.Length > 0 {
+		return false
+	}
+	s.passedWithheld(a)
+	return true
+}
+
 // own returns a current or past address of the client on the link that it may still have. It prefers those of
 // the client's card, then bound to offered to past addresses, and then the most recently used. An address
 // that any client could get by now is skipped if it is in taken.

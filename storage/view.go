@@ -102,6 +102,10 @@ func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.Bucke
 	})
 }
 
+// IsWithheld reports whether no new client is offered a, because it is the address of a member, or of a host
+// that the configuration names.
+func (v View) IsWithheld(a netip.Addr) bool { return v.s.isWithheld(a) }
+
 // SuitableBOOTP is Suitable for a BOOTP client. booked reports whether the log has booked the address for the
 // client permanently, so that a node may answer again without a commit.
 func (v View) SuitableBOOTP(c Client, link string, wish netip.Addr, owned *lease.BucketSet,
@@ -483,6 +487,19 @@ func (c *linkClient) passedReserved() {
 			c.s.trace.Steps = append(c.s.trace.Steps, Step{Rung: RungReserved, Why: "the reservation has no address"})
 		}
 	}
+}
+
+// passedWithheld records that the search for a free address has skipped a, for which isWithheld is true.
+func (s *State) passedWithheld(a netip.Addr) {
+	t := s.trace
+	if t == nil || slices.ContainsFunc(t.Steps, func(step Step) bool { return step.Addr == a }) {
+		return
+	}
+	why := "the configuration names it as the address of a server or gateway"
+	if s.isOwn(a) {
+		why = s.whyNotOpen(a)
+	}
+	t.Steps = append(t.Steps, Step{Rung: RungFree, Addr: a, Why: why})
 }
 
 // passedPool records that pool was skipped, because it is closed to the client or has no free address.

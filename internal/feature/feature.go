@@ -232,4 +232,7 @@ const (
 	VaryingImports = 12
 	// SiteOptions lets a site define and set the options that the server does not need in ordinary replies.
 	SiteOptions = 12
+	// NamedHosts keeps the search for a free address away from the servers and gateways that the configuration
+	// names.
+	NamedHosts = 12
 )

@@ -34,6 +34,7 @@
 //	bootfiles.go                    the files that a node needs, including those of each machine
 //	leasetime.go                    lease times, T1 and T2
 //	layout.go limits.go             client identity, reply layout, probes; rate limits and quotas
+//	hosts.go                        the servers and gateways that the settings name
 //	validate.go                     validation, in addition to the checks in the files above
 //	warning.go mistakes.go          settings that are valid but probably unintended
 //	diff.go flatten.go step.go      descriptions of changes

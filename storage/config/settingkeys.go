@@ -154,10 +154,11 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "probe.icmp", Default: "off", Source: "RFC 2131 §2.2", Family: IPv4Only,
-			Text: "Probe with an ICMP echo request (RFC 792), which also works through routers. If you write `off` " +
-				"explicitly, the default ping is turned off too."},
-		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.Probe.ICMP, &e.Probe.ICMP }),
+		Key{Name: "probe.icmp", Source: "RFC 2131 §2.2", Family: IPv4Only,
+			Text: "Probe with an ICMP echo request (RFC 792), which also works through routers. By default, a node " +
+				"sends a brief ping instead, which quarantines nothing. Any key of `probe` turns that ping off, and " +
+				"makes `off` the default. See docs/operations/conflicts.md."},
+		probeICMP(),
 	},
 	{
 		Key{Name: "probe.arp", Default: "off", Source: "RFC 2131 §2.2", Family: IPv4Only,

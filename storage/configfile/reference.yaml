@@ -96,8 +96,9 @@ min-secs: 0s
 # checked. With `icmp` or `arp` on, an address at which another device answers is taken out of service, as after a
 # DHCPDECLINE. See docs/operations/conflicts.md. (RFC 2131 §2.2, §3.1)
 #
-# icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. If you write `off` explicitly,
-#   the default ping is turned off too. Default: off. (RFC 2131 §2.2)
+# icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. By default, a node sends a
+#   brief ping instead, which quarantines nothing. Any key of `probe` turns that ping off, and makes `off` the
+#   default. See docs/operations/conflicts.md. (RFC 2131 §2.2)
 # arp: Probe with an ARP request (RFC 826), on links where the node has an interface. Default: off. (RFC 2131 §2.2)
 # timeout: How long to wait for an answer to a probe. With a timeout above 200ms, another node may answer the client
 #   as well. Allowed: between 10ms and 500ms. Default: 200ms.

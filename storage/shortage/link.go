@@ -14,13 +14,13 @@ import (
 const audiencesMax = 16
 
 // Usage counts the addresses of a pool by their use. Unlike View.PoolUsage, it leaves out the addresses of
-// nodes, because no client can get them.
+// nodes and named hosts, because no new client is offered them.
 func Usage(v storage.View, p *config.CompiledPool) lease.Usage {
 	u := v.PoolUsage(p)
 	if p.Limit > 0 && p.Size() >= uint64(p.Limit) { // The limit is reached before the addresses are used up.
 		return u
 	}
-	for _, a := range takenByNodes(v, p) {
+	for _, a := range withheld(v, p) {
 		l, leased := v.Lease(a)
 		held := leased && l.FreeFrom() > v.Clock()
 		if !held && !v.Reservations().Has(a) && u.Size > u.Held {
@@ -30,9 +30,15 @@ func Usage(v storage.View, p *config.CompiledPool) lease.Usage {
 	return u
 }
 
-// takenByNodes returns the addresses of members in a pool, or the beginnings of the prefixes that contain
-// such addresses.
-func takenByNodes(v storage.View, p *config.CompiledPool) (out []netip.Addr) {
+// withheld returns the addresses of members and named hosts in a pool, or the beginnings of the prefixes that
+// contain addresses of members.
+func withheld(v storage.View, p *config.CompiledPool) (out []netip.Addr) {
+	add := func(a netip.Addr) {
+		inside := slices.ContainsFunc(p.Ranges, func(r lease.Range) bool { return r.Contains(a) })
+		if inside && !slices.Contains(out, a) {
+			out = append(out, a)
+		}
+	}
 	for _, n := range v.Nodes() {
 		for _, a := range slices.Concat(n.Addresses, n.Addresses6) {
 			if n.Removed || !p.Range.Contains(a) {
@@ -41,10 +47,12 @@ func takenByNodes(v storage.View, p *config.CompiledPool) (out []netip.Addr) {
 			if p.Length > 0 {
 				a = netip.PrefixFrom(a, int(p.Length)).Masked().Addr()
 			}
-			inside := slices.ContainsFunc(p.Ranges, func(r lease.Range) bool { return r.Contains(a) })
-			if inside && !slices.Contains(out, a) {
-				out = append(out, a)
-			}
+			add(a)
+		}
+	}
+	for _, a := range v.Config().HostsIn(p.Range) {
+		if p.Length == 0 && v.IsWithheld(a) {
+			add(a)
 		}
 	}
 	return out
