@@ -79,8 +79,15 @@ func (v View) StillShared(s *SharedAddress, now lease.Instant) bool {
 	}
 	sub, ok := v.s.config.SubnetOf(s.Addr)
 	status, a, b := l.StatusAt(now), &s.Machines[0], &s.Machines[1]
-	return ok && (status == lease.Bound || status == lease.Declined) &&
-		!(s.Clones() && (v.hasMoved(a, b, &l, sub.Link) || v.hasMoved(b, a, &l, sub.Link)))
+	if !ok || status != lease.Bound && status != lease.Declined {
+		return false
+	}
+	if a.LinkLocal.IsValid() && l.SharedUntil == 0 { // A node's evidence of DHCPv6 clones has no cards.
+		return !slices.ContainsFunc(v.Held(l.Client), func(o lease.Lease) bool {
+			return o.CHAddr != l.CHAddr && o.StatusAt(now) == lease.Bound && sub.Link.Contains(o.Addr)
+		})
+	}
+	return !(s.Clones() && (v.hasMoved(a, b, &l, sub.Link) || v.hasMoved(b, a, &l, sub.Link)))
 }
 
 // hasMoved reports whether clone m has got another address on link since it last got the address of shared.
