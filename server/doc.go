@@ -25,6 +25,7 @@
 //	classes.go      the expressions of classes, compiled once for a configuration
 //	classes6.go     the parts of a DHCPv6 message that classes read
 //	probes.go       probes for addresses that are already in use
+//	probeahead.go   probes of the addresses that this node will offer next
 //	probecache.go   the results of these probes, and their rate
 //	limits.go       messages that are dropped because their senders send too much
 //	claims.go       clients that boot and take their DNS name back

@@ -60,22 +60,20 @@ func TestPing_ClonesThatBootInTurn(t *testing.T) {
 	}
 }
 
-// Behind a router that answers every ping, every client is served after at most eight pings, and a container
-// with a new card keeps its address, also when the node has reached its rate of pings.
+// Behind a router that answers every ping, every client gets the first address, and a container with a new
+// card keeps its address, also when the node has reached its rate of pings.
 func TestPing_RouterAnswersEveryPing(t *testing.T) {
 	s := newScene(t, "firewall", []byte(largePool))
-	for a := netip.MustParseAddr("10.67.1.1"); a.As4()[3] <= 200; a = a.Next() {
-		s.squatters[a] = "router"
-	}
+	s.squat("10.67.0.0", 1<<16, "router")
 	trace := s.hear([]string{"DISCOVER", "client=1", "xid=1"})
-	if n := strings.Count(trace, "probe "); n != 8 || s.ended != outcome.Offered {
-		t.Errorf("%d pings and the outcome %v, want 8 and an offer", n, s.ended)
+	if n := strings.Count(trace, "probe "); n != 9 || s.ended != outcome.Offered {
+		t.Errorf("%d pings and the outcome %v, want one with eight controls, and an offer", n, s.ended)
 	}
 	if first := strings.Fields(trace[strings.Index(trace, "probe "):])[1]; !strings.Contains(trace, "yiaddr="+first+" ") {
 		t.Errorf("got\n%swant an offer of the first address, %s", trace, first)
 	}
 	want := s.boot(1000, "cid=00c0ffee")
-	for card := 1; card <= 60; card++ {
+	for card := 1; card <= 100; card++ {
 		s.boot(card)
 		if got := s.boot(1000+card, "cid=00c0ffee"); got != want {
 			t.Fatalf("the container restarts and gets %v, want %v", got, want)
@@ -114,7 +112,7 @@ func TestProbe_ProxyARPAfterARecovery(t *testing.T) {
 	s.buckets([]string{"n1"})
 	s.proxy = "\x02\x67\x00\x00\x00\xfe"
 	used := netip.MustParseAddr("10.67.1.5")
-	s.squatters[used] = "0267000000fe"
+	s.squatters[used] = "router"
 	s.server.ProbeAhead(t.Context())
 	for card := 1; card <= 11; card++ {
 		if s.boot(card) == used {
@@ -210,9 +208,7 @@ func TestPing_EarlierSilenceProvesNoClone(t *testing.T) {
 	s := newScene(t, "earlier", []byte("probe: {icmp: on}\n"+strings.Replace(largePool, "1.200", "1.12", 1)))
 	want := s.boot(1, "cid=00c0ffee")
 	s.server.ProbeAhead(t.Context())
-	for a := netip.MustParseAddr("10.67.1.1"); a.As4()[3] <= 12; a = a.Next() {
-		s.squatters[a] = "router"
-	}
+	s.squat("10.67.0.0", 1<<16, "router")
 	if got := s.boot(2, "cid=00c0ffee"); got != want {
 		t.Errorf("the container restarts and gets %v, want %v", got, want)
 	}

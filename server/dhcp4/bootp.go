@@ -93,8 +93,15 @@ func (c *chooser) bootAddr() (a netip.Addr, booked bool, r storage.Refusal) {
 			wish = held.Addr
 		}
 	}
-	if a, booked, r = c.view.SuitableBOOTP(client, link, wish, &own, taken); r != storage.Granted {
-		a, booked, r = c.view.SuitableBOOTP(client, link, wish, nil, taken)
+	search := func() {
+		if a, booked, r = c.view.SuitableBOOTP(client, link, wish, &own, taken); r != storage.Granted {
+			a, booked, r = c.view.SuitableBOOTP(client, link, wish, nil, taken)
+		}
+	}
+	search()
+	if a != wish && c.isRelayAgents(&client, a) {
+		taken = taken.With(a)
+		search()
 	}
 	return a, booked, r
 }

@@ -96,6 +96,8 @@ type Sender struct {
 	// errors of failed class tests.
 	Classes     []string
 	ClassErrors []error
+	// PassedOver lists the addresses that the client does not get, because they are in use.
+	PassedOver []PassedOver
 
 	query   *Query
 	ingress *dhcp.Ingress

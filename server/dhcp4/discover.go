@@ -68,6 +68,8 @@ func (c *chooser) discover() Decision {
 	switch {
 	case chosen.refusal == storage.OverLimit:
 		return noAnswer(outcome.OverLimit)
+	case chosen.refusal != storage.Granted && len(c.PassedOver) > 0:
+		return noAnswer(outcome.AddressesInUse)
 	case chosen.refusal != storage.Granted:
 		// No share has a free address, so skip the log: a flood would fill it with refusals.
 		return noAnswer(c.Lack(outcome.Exhausted, outcome.NoOpenPool)) // V4-105

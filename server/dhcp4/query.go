@@ -12,7 +12,8 @@
 //	noquorum.go                      the answers of a node that has no quorum
 //	holdback.go                      the short answers that a node without a quorum leaves to others
 //	discover.go without.go           which address is offered, or what is sent instead
-//	probe.go                         which address is probed first, and what an answer changes
+//	search.go                        the addresses that are passed over, because they are in use
+//	probe.go controls.go             which address is probed first, and whose an answer is
 //	request.go deny.go               REQUEST, and when a client gets a NAK
 //	leaving.go                       DECLINE, RELEASE and INFORM
 //	bootp.go                         BOOTP requests and replies

@@ -2,6 +2,7 @@ package dhcp4
 
 import (
 	"net/netip"
+	"slices"
 
 	"port67/server/dhcp/outcome"
 	"port67/storage"
@@ -80,12 +81,38 @@ func (t *Trace) located(p *clientLink, has netip.Addr) {
 	}
 }
 
+// searched corrects the record of a search that was given the wish next, if the client's wish is another: the
+// node has chosen that free address itself.
+func (t *Trace) searched(wish, next netip.Addr) {
+	if t == nil || next == wish {
+		return
+	}
+	for i := range t.Search.Steps {
+		if step := &t.Search.Steps[i]; step.Addr == next {
+			step.Rung = storage.RungFree
+		}
+	}
+}
+
+// passedOver adds the addresses that are in use to the record of the last search, which knew them only as
+// taken.
+func (t *Trace) passedOver(list []PassedOver) {
+	for _, p := range slices.Backward(list) {
+		i := slices.IndexFunc(t.Search.Steps, func(step storage.Step) bool { return step.Addr == p.Addr })
+		if i < 0 {
+			t.Search.Steps = slices.Insert(t.Search.Steps, 0, storage.Step{Rung: storage.RungFree, Addr: p.Addr})
+		}
+		t.Search.Steps[max(i, 0)].Why = p.Describe()
+	}
+}
+
 // decided records the decision, whether or not it ends in silence.
 func (t *Trace) decided(c *chooser, d *Decision) {
 	if t == nil {
 		return
 	}
 	t.Decision, t.Mode, t.Named, t.ServerID = *d, d.mode, d.named, d.serverID
+	t.passedOver(d.PassedOver)
 	if len(d.Ahead) > 0 {
 		t.Ahead = d.Ahead
 	}

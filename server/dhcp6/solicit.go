@@ -74,6 +74,19 @@ func (c *chooser) overridesHint(a *Answer, hinted uint8) (named Lease, found boo
 	return named, found
 }
 
+// suitable is View.SuitableIA, but passes over the address of the relay agent, unless the IA has had it,
+// names it or has reserved it.
+func (c *chooser) suitable(client *storage.Client, wish netip.Addr, bits uint8, own *lease.BucketSet,
+	taken *lease.Space, given []netip.Addr,
+) (netip.Addr, uint8, storage.Refusal) {
+	a, length, refusal := c.view.SuitableIA(*client, c.Path.Link, wish, bits, own, taken, given...)
+	isRelayAgents := a.IsValid() && length == 0 && a == c.query.RelayAddress(c.ingress.Src.Addr())
+	if isRelayAgents && a != wish && !c.holds(client.Key, a) {
+		return c.view.SuitableIA(*client, c.Path.Link, wish, bits, own, taken.With(a), given...)
+	}
+	return a, length, refusal
+}
+
 // newDecision returns a Decision with room for the Answers of all IAs, and one Result for each of them.
 func (c *chooser) newDecision(reply MessageType) (Decision, []storage.Result) {
 	n := len(c.query.IAs)
@@ -111,11 +124,11 @@ func (c *chooser) solicit() Decision {
 			bits = a.ia.hint()
 		}
 		client := c.client(a.Key)
-		addr, length, refusal := c.view.SuitableIA(client, c.Path.Link, wish, bits, &own, taken, given...)
+		addr, length, refusal := c.suitable(&client, wish, bits, &own, taken, given)
 		// A prefix that fits better may be free only in the share of another node.
 		ours := refusal == storage.Granted && (hinted == 0 || length == hinted)
 		if !ours {
-			addr, length, refusal = c.view.SuitableIA(client, c.Path.Link, wish, bits, nil, taken, given...)
+			addr, length, refusal = c.suitable(&client, wish, bits, nil, taken, given)
 		}
 		r := storage.Result{Refusal: refusal}
 		if refusal == storage.Granted {

@@ -48,12 +48,12 @@ func TestLastingAddresses6(t *testing.T) {
 	if got, want := fmt.Sprint(all.lastingAddresses6()), "[2001:db8::2 2001:db8::3]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if got, want := fmt.Sprint(all.singleAddresses6()), "map[2001:db8::1:5:]"; got != want {
+	if got, want := fmt.Sprint(all.furtherAddresses()), "map[2001:db8::1:5:{true } 2001:db8::1:6:{false }]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	static := map[string]int{
 		"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_PERMANENT,
-		"2001:db8::1:5/128": unix.IFA_F_PERMANENT,
+		"2001:db8::1:5/128": unix.IFA_F_PERMANENT, "2001:db8::1:6/64": 0,
 	}
 	if !all.same(tableWith(static)) {
 		t.Error("the end of a temporary address is reported as a change")
@@ -64,5 +64,18 @@ func TestLastingAddresses6(t *testing.T) {
 		if all.same(tableWith(rest)) {
 			t.Errorf("the end of the lasting address %s is not reported as a change", gone)
 		}
+	}
+}
+
+// An IPv4 address of an interface that is not served counts only on the link of a served interface.
+func TestFurtherAddresses_IPv4(t *testing.T) {
+	w := newWorld(t)
+	w.second()
+	w.address("srv1", "10.67.0.9/32")
+	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
+	got := l.FurtherAddresses()
+	maps.DeleteFunc(got, func(a netip.Addr, _ FurtherAddress) bool { return a.Is6() })
+	if len(got) != 1 || !got[netip.MustParseAddr("10.67.0.9")].Static {
+		t.Errorf("got %v, want only the static address 10.67.0.9", got)
 	}
 }

@@ -33,7 +33,7 @@ func (f *frame) appendTo(b []byte) []byte {
 	b = append(append(b, f.dstMAC[:]...), f.srcMAC[:]...)
 	b = binary.BigEndian.AppendUint16(b, f.etherType())
 	if f.dst.Addr().Is4() {
-		b = appendIPv4(b, f.src.Addr(), f.dst.Addr(), dontFragment, udpLen+len(f.payload))
+		b = appendIPv4(b, f.src.Addr(), f.dst.Addr(), protocolUDP, dontFragment, udpLen+len(f.payload))
 	} else {
 		b = append(b, 0x60, 0, 0, 0) // version 6; ordinary service, no flow label
 		b = binary.BigEndian.AppendUint16(b, uint16(udpLen+len(f.payload)))
@@ -52,13 +52,13 @@ func (f *frame) etherType() uint16 {
 // dontFragment is the DF bit in the flags octet of the IPv4 header.
 const dontFragment = 0x40
 
-// appendIPv4 appends an IPv4 header, with its checksum, for a UDP datagram of the given length.
-func appendIPv4(b []byte, from, to netip.Addr, flags byte, octets int) []byte {
+// appendIPv4 appends an IPv4 header, with its checksum, for a payload of the given length.
+func appendIPv4(b []byte, from, to netip.Addr, protocol, flags byte, octets int) []byte {
 	ip, src, dst := len(b), from.As4(), to.As4()
 	b = append(b, 0x45, 0) // version 4, header of five words; ordinary service
 	b = binary.BigEndian.AppendUint16(b, uint16(ipLen+octets))
 	b = append(b, 0, 0, flags, 0) // no identification
-	b = append(b, timeToLive, protocolUDP, 0, 0)
+	b = append(b, timeToLive, protocol, 0, 0)
 	b = append(append(b, src[:]...), dst[:]...)
 	binary.BigEndian.PutUint16(b[ip+10:], ^fold(sum(0, b[ip:])))
 	return b

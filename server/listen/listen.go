@@ -18,7 +18,6 @@ import (
 
 	"port67/internal/fifomap"
 	"port67/internal/ratelog"
-	"port67/internal/tokenbucket"
 	"port67/internal/wallclock"
 	"port67/server"
 	"port67/server/dhcp"
@@ -165,8 +164,7 @@ type Listener struct {
 	panics    ratelog.Limiter                // keyed by the text of the panic
 	perMinute *slog.Logger                   // opt.Log for warnings that can repeat
 
-	pinging    sync.Mutex         // guards neighbours
-	neighbours tokenbucket.Bucket // limits the neighbour entries that brief pings create
+	briefARP arpLimit
 }
 
 // Open opens the sockets and reads the interfaces, so that problems with them show up before the node joins
@@ -185,8 +183,7 @@ func Open(opt Options) (*Listener, error) {
 	l := &Listener{
 		opt: opt, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1),
 		holdings: map[netip.Addr]*serviceAddress{}, perMinute: ratelog.Limit(opt.Log, slog.LevelWarn),
-		claims:     map[netip.Addr]claim{},
-		neighbours: tokenbucket.Bucket{PerSecond: neighboursPerSecond, Burst: neighboursBurst},
+		claims: map[netip.Addr]claim{},
 	}
 	cpus := runtime.GOMAXPROCS(0)
 	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * cpus, congested: opt.Congested}
@@ -329,20 +326,21 @@ func (l *Listener) Addresses6() (out []netip.Addr) {
 }
 
 // LastingAddresses6 returns the static addresses among Addresses6, in ascending order. It omits those of
-// SingleAddresses6.
+// FurtherAddresses.
 func (l *Listener) LastingAddresses6() []netip.Addr { return l.links.now().lastingAddresses6() }
 
-// SingleAddresses6 returns the addresses among Addresses6 that have the length /128 and no lifetime. They are
-// static, or a DHCPv6 client has added them. The values are the Ethernet addresses of their interfaces in raw
-// octets, or empty for other kinds of interfaces.
-func (l *Listener) SingleAddresses6() map[netip.Addr]string { return l.links.now().singleAddresses6() }
+// FurtherAddresses returns the addresses of this machine on served links that may be leases of its own: IPv6
+// addresses with the length /128 or with a lifetime, and IPv4 addresses of interfaces that are not served.
+func (l *Listener) FurtherAddresses() map[netip.Addr]FurtherAddress {
+	return l.links.now().furtherAddresses()
+}
 
 // Reached returns the IPv4 addresses on which this node receives requests: Addresses, plus anycast and
 // service addresses.
 func (l *Listener) Reached() []netip.Addr { return l.links.now().reachedAddresses() }
 
 // Changed returns a channel that receives at least one value after the result of Addresses,
-// LastingAddresses6 or SingleAddresses6 has changed.
+// LastingAddresses6 or FurtherAddresses has changed.
 func (l *Listener) Changed() <-chan struct{} { return l.changed }
 
 // watchLinks keeps the table of interfaces up to date until ctx ends.

@@ -3,7 +3,6 @@ package listen
 import (
 	"bytes"
 	"context"
-	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -28,25 +27,32 @@ func TestProbe_V4_108(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		targets []dhcp4.Probe
-		want    []server.ProbeAnswer
+		want    []dhcp4.ProbeAnswer
 		fails   bool
 	}{
 		{"ARP", []dhcp4.Probe{
 			{Addr: used, ARP: true, Millis: 200}, {Addr: silent, ARP: true, Millis: 200},
-		}, []server.ProbeAnswer{{Asked: true, InUse: true, Hardware: client, By: "arp"}, {Asked: true}}, false},
+		}, []dhcp4.ProbeAnswer{{Asked: true, InUse: true, Hardware: client, By: "arp"}, {Asked: true}}, false},
 		{"ICMP", []dhcp4.Probe{
 			{Addr: silent, ICMP: true, Millis: 200}, {Addr: used, ICMP: true, Millis: 200},
-		}, []server.ProbeAnswer{{Asked: true}, {Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
+		}, []dhcp4.ProbeAnswer{{Asked: true}, {Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
 		{"brief", []dhcp4.Probe{
 			{Addr: silent, ICMP: true, Brief: true, Millis: 200}, {Addr: used, ICMP: true, Brief: true, Millis: 200},
-		}, []server.ProbeAnswer{{Asked: true}, {Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
-		{"wary", []dhcp4.Probe{{Addr: used, ARP: true, ICMP: true, Wary: true, Millis: 200}},
-			[]server.ProbeAnswer{{Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
+		}, []dhcp4.ProbeAnswer{{Asked: true}, {Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
+		{"both", []dhcp4.Probe{{Addr: used, ARP: true, ICMP: true, Millis: 200}},
+			[]dhcp4.ProbeAnswer{{Asked: true, InUse: true, Hardware: client, By: "icmp"}}, false},
+		{"to one card", []dhcp4.Probe{
+			{Addr: used, ICMP: true, To: client, Millis: 200}, {Addr: used, ARP: true, To: client, Millis: 200},
+		}, []dhcp4.ProbeAnswer{
+			{Asked: true, InUse: true, By: "icmp"}, {Asked: true, InUse: true, Hardware: client, By: "arp"},
+		}, false},
+		{"to another card", []dhcp4.Probe{{Addr: used, ICMP: true, ARP: true, To: "\x02other", Millis: 50}},
+			[]dhcp4.ProbeAnswer{{Asked: true}}, false},
 		{"ARP reaches the link only", []dhcp4.Probe{{Addr: elsewhere, ARP: true, Millis: 200}},
-			[]server.ProbeAnswer{{}}, false},
-		{"no route", []dhcp4.Probe{{Addr: elsewhere, ICMP: true, Millis: 200}}, []server.ProbeAnswer{{}}, true},
+			[]dhcp4.ProbeAnswer{{}}, false},
+		{"no route", []dhcp4.Probe{{Addr: elsewhere, ICMP: true, Millis: 200}}, []dhcp4.ProbeAnswer{{}}, true},
 		{"our own", []dhcp4.Probe{{Addr: netip.MustParseAddr("10.67.0.2"), ARP: true, Millis: 50}},
-			[]server.ProbeAnswer{{Asked: true}}, false},
+			[]dhcp4.ProbeAnswer{{Asked: true}}, false},
 	} {
 		got, err := l.Probe(context.Background(), c.targets)
 		if (err != nil) != c.fails {
@@ -60,47 +66,44 @@ func TestProbe_V4_108(t *testing.T) {
 	}
 }
 
-// Brief pings leave room in the neighbour table: a silent address gets no entry, and a card that answers ARP
-// for every address gets a limited number. Such a card does not count as an answer.
-func TestProbe_BriefPingsSpareTheNeighbourTable(t *testing.T) {
+// Brief pings send a limited number of ARP requests on all interfaces together, and make the kernel send
+// none. Other probes are not limited.
+func TestProbe_BriefPingsLimitARP(t *testing.T) {
 	w := newWorld(t)
-	w.address("srv0", "10.68.0.2/16", "10.69.0.2/16")
-	w.inClient(func() {
-		w.must(os.WriteFile("/proc/sys/net/ipv4/icmp_echo_ignore_all", []byte("1"), 0))
-		_, all, _ := net.ParseCIDR("10.69.4.0/22")
-		w.address("cli0", "10.69.0.3/16")
-		w.must(netlink.RouteAdd(&netlink.Route{
-			Dst: all, LinkIndex: w.cli0, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: netlink.SCOPE_HOST,
-		}))
-	})
-	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
-	for _, c := range []struct {
-		first       string
-		least, most int
-	}{{"10.68.4.1", 0, 0}, {"10.69.4.1", neighboursBurst, 468}} {
-		a := netip.MustParseAddr(c.first)
-		for range 10 {
-			var targets []dhcp4.Probe
-			for range 60 {
-				targets = append(targets, dhcp4.Probe{Addr: a, ICMP: true, Brief: true, Millis: 20})
-				a = a.Next()
-			}
-			answers, err := l.Probe(t.Context(), targets)
-			w.must(err)
-			if slices.ContainsFunc(answers, func(a server.ProbeAnswer) bool { return a.InUse }) {
-				t.Errorf("from %s: got %+v, want no address in use", c.first, answers)
-			}
-		}
-		entries, err := netlink.NeighList(w.srv0, unix.AF_INET)
-		w.must(err)
-		if len(entries) < c.least || len(entries) > c.most {
-			t.Errorf("from %s: %d neighbours after 600 pings, want %d to %d", c.first, len(entries), c.least, c.most)
+	w.second()
+	l, _ := w.listener(Options{Interfaces: []string{"srv0", "srv1"}})
+	var targets []dhcp4.Probe
+	for _, a := range []string{"10.67.0.100", "10.68.0.100"} {
+		ping := dhcp4.Probe{Addr: netip.MustParseAddr(a), ICMP: true, Brief: true, Millis: 200}
+		targets = append(targets, slices.Repeat([]dhcp4.Probe{ping}, 10)...)
+	}
+	targets = append(targets, dhcp4.Probe{Addr: netip.MustParseAddr("10.68.0.101"), ARP: true, Millis: 20})
+	answers, err := l.Probe(t.Context(), targets)
+	w.must(err)
+	for i, got := range answers {
+		limited := i >= briefARPMax && targets[i].Brief
+		if got.Limited != limited || got.Asked == limited || got.InUse != (i < 10) {
+			t.Errorf("target %d, %v: got %+v", i, targets[i].Addr, got)
 		}
 	}
-	wary := dhcp4.Probe{Addr: netip.MustParseAddr("10.69.7.7"), ARP: true, ICMP: true, Wary: true, Millis: 50}
-	got, err := l.Probe(t.Context(), []dhcp4.Probe{wary})
-	if err != nil || !got[0].InUse || !got[0].Unconfirmed {
-		t.Errorf("a wary probe: got %+v and %v, want an unconfirmed answer", got, err)
+	entries, err := netlink.NeighList(w.srv0, unix.AF_INET)
+	w.must(err)
+	if len(entries) > 0 {
+		t.Errorf("got the neighbours %v, want none", entries)
+	}
+}
+
+// A card that answers ARP but no ping has not answered a brief ping, but has answered a probe with both.
+func TestProbe_ARPWithoutEcho(t *testing.T) {
+	w := newWorld(t)
+	w.inClient(func() { w.must(os.WriteFile("/proc/sys/net/ipv4/icmp_echo_ignore_all", []byte("1"), 0)) })
+	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
+	used := netip.MustParseAddr("10.67.0.100")
+	got, err := l.Probe(t.Context(), []dhcp4.Probe{
+		{Addr: used, ICMP: true, Brief: true, Millis: 100}, {Addr: used, ICMP: true, ARP: true, Millis: 100},
+	})
+	if err != nil || got[0].InUse || got[1].By != dhcp4.ByARP {
+		t.Errorf("got %+v and %v, want silence, and an answer by ARP", got, err)
 	}
 }
 
@@ -163,13 +166,13 @@ func TestProbe_OtherVLAN(t *testing.T) {
 	tags := w.answerARP(20, 0) // The first probe is answered in VLAN 20, the next with a tag without a VLAN ID.
 	target := []dhcp4.Probe{{Addr: netip.MustParseAddr("10.67.0.77"), ARP: true, Millis: 100}}
 	got, err := l.Probe(t.Context(), target)
-	if err != nil || got[0] != (server.ProbeAnswer{Asked: true}) {
+	if err != nil || got[0] != (dhcp4.ProbeAnswer{Asked: true}) {
 		t.Errorf("answered in VLAN 20: %+v, %v; want nobody", got[0], err)
 	}
 	next(t, tags, "the answer in VLAN 20")
 	target[0].Millis = 10_000 // The answer ends the wait.
 	got, err = l.Probe(t.Context(), target)
-	if want := (server.ProbeAnswer{Asked: true, InUse: true, Hardware: string(w.cliMAC[:]), By: "arp"}); err != nil ||
+	if want := (dhcp4.ProbeAnswer{Asked: true, InUse: true, Hardware: string(w.cliMAC[:]), By: "arp"}); err != nil ||
 		got[0] != want {
 		t.Errorf("answered with a priority tag: %+v, %v; want %+v", got[0], err, want)
 	}
@@ -190,7 +193,7 @@ func TestProbe_SubnetWithoutAnAddressOfOurs(t *testing.T) {
 	got, err := l.Probe(t.Context(), []dhcp4.Probe{
 		{Addr: used, ARP: true, Millis: 200}, {Addr: silent, ARP: true, Millis: 200},
 	})
-	want := []server.ProbeAnswer{{Asked: true, InUse: true, Hardware: string(mac[:]), By: "arp"}, {Asked: true}}
+	want := []dhcp4.ProbeAnswer{{Asked: true, InUse: true, Hardware: string(mac[:]), By: "arp"}, {Asked: true}}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}

@@ -176,7 +176,7 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to dhc
 	} else {
 		buf := l.frames.Get().(*[]byte)
 		defer l.frames.Put(buf)
-		*buf = appendIPv4((*buf)[:0], to.Source, to.Addr, 0, udpLen+len(payload))
+		*buf = appendIPv4((*buf)[:0], to.Source, to.Addr, protocolUDP, 0, udpLen+len(payload))
 		*buf = appendUDP(*buf, netip.AddrPortFrom(to.Source, l.opt.Port), at, payload)
 		if to.Source.IsUnspecified() {
 			(*buf)[ipLen+6], (*buf)[ipLen+7] = 0, 0 // no checksum (RFC 768)

@@ -20,8 +20,8 @@ func newConflicts(probed func() server.ProbeStats, servers func() []server.Forei
 	c := &conflicts{
 		probed: probed, servers: servers,
 		probes: newGauge("probes_total", "Checks of addresses before they are offered, by result: silent "+
-			"(not in use), in_use, not_asked (no probe could be sent), disbelieved (one device answers for "+
-			"too many addresses), skipped (too many probes at once).", "result"),
+			"(not in use), in_use, not_asked (no probe could be sent), disbelieved (a router answers for "+
+			"everybody), skipped (a rate limit was reached).", "result"),
 		found: newCounter("probe_conflicts_total",
 			"Addresses that were taken out of service because another device answered the probe."),
 		foreign: newGauge("foreign_servers", "Other DHCP servers seen within the last hour that are not in "+

@@ -227,6 +227,8 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 		j.broken("P10: %s offers %v, and has had no leader for %v", n.id, a, now-n.lastSync)
 	case held && !promised && !d.has(&l):
 		j.broken("H: %s offers %v to d%d, and has it on offer to d%d", n.id, a, d.id, other.d.id)
+	case !promised && l.FreeFrom() <= v.Clock():
+		j.passedOver(n, a)
 	}
 	j.withdrawn(n, d)
 	j.offers[of] = offer{d, d.turn, now}

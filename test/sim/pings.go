@@ -15,20 +15,51 @@ import (
 )
 
 // This file plays the devices that answer probes, and the clones that find their address in use
-// (design/pools.md#the-default-ping, design/clients.md#clones).
+// (design/pools.md#whose-answer-it-is, design/clients.md#clones).
 
 // pings holds what a world knows about the probes of its nodes.
 type pings struct {
-	// echoes means that the routers of the relay agents answer every brief ping. They answer no other probe,
-	// because a node believes those answers, and may then leave clients without an address.
-	echoes   bool
-	probes   uint64       // the number of calls of Probe
-	answered []netip.Addr // the addresses that have answered a probe other than a brief ping
+	// echoes means that the routers of the relay agents answer every ping. They lose one of losesOneIn, if that
+	// is not 0.
+	echoes     bool
+	losesOneIn int
+	// proxyARP means that a router on the LAN answers every ARP request, and forwards the pings.
+	proxyARP bool
+	// limitsARP means that some brief pings on the LAN exceed the limit on ARP requests.
+	limitsARP bool
+	probes    uint64       // the number of calls of Probe
+	answered  []netip.Addr // the addresses for which a device has answered a probe other than a brief ping
+	// seen holds when a node's process has last seen the card of a squatter.
+	seen map[sighting]time.Duration
+}
+
+type sighting struct {
+	by   *server.Server
+	addr netip.Addr
+}
+
+// The cards of the squatters and of the router on the LAN.
+const (
+	squatterCard = "\x02\x67\xff\x00\x00\x01"
+	routerCard   = "\x02\x67\xff\x00\x00\x02"
+)
+
+// drawPings draws what answers the probes.
+func (c *cluster) drawPings() {
+	w := c.w
+	c.echoes = w.oneIn(4)
+	c.losesOneIn = []int{0, 0, 20}[w.chance.IntN(3)]
+	c.proxyARP = w.oneIn(4)
+	c.limitsARP = w.oneIn(4)
+	c.seen = map[sighting]time.Duration{}
+	if w.oneIn(8) {
+		c.squatters = max(c.squatters, w.chance.IntN(1+min(c.o.Pool/2, 40)))
+	}
 }
 
 // Probe implements server.Prober. A device that uses the address answers, if the probe reaches it. Each call
 // has its own random numbers, so that a probe changes no other draw.
-func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]dhcp4.ProbeAnswer, error) {
 	c := n.c
 	c.probes++
 	chance := rand.New(rand.NewPCG(c.w.seed, chanceOfProbes+c.probes))
@@ -38,34 +69,56 @@ func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAn
 	}
 	n.pauseIfPlanned()
 	c.w.sleep(time.Duration(1+chance.Uint32N(millis)) * time.Millisecond)
-	out := make([]server.ProbeAnswer, len(targets))
+	out := make([]dhcp4.ProbeAnswer, len(targets))
 	for i, t := range targets {
 		out[i] = c.answerTo(t, chance)
-		if out[i].InUse && !t.Brief && !slices.Contains(c.answered, t.Addr) {
-			c.answered = append(c.answered, t.Addr)
+		if out[i].InUse && out[i].Hardware == squatterCard && t.To == "" {
+			c.seen[sighting{n.server, t.Addr}] = c.w.now
 		}
 	}
 	return out, nil
 }
 
-func (c *cluster) answerTo(t dhcp4.Probe, chance *rand.Rand) server.ProbeAnswer {
-	answer := server.ProbeAnswer{Asked: true, By: "icmp"}
-	behindRouter := func(s *site) bool { return s.giaddr.IsValid() && s.prefix.Contains(t.Addr) }
-	if c.echoes && t.Brief && slices.ContainsFunc(c.sites, behindRouter) {
-		answer.InUse = true
-		return answer
+func (c *cluster) answerTo(t dhcp4.Probe, chance *rand.Rand) dhcp4.ProbeAnswer {
+	card, isUsed := c.userOf(t.Addr, chance)
+	onLAN := slices.ContainsFunc(c.sites, func(s *site) bool {
+		return !s.giaddr.IsValid() && (s.prefix.Contains(t.Addr) || s.annex().Contains(t.Addr))
+	})
+	if onLAN && t.Brief && (t.To == "" || t.ARP) && c.limitsARP && chance.IntN(4) == 0 {
+		return dhcp4.ProbeAnswer{Limited: true}
 	}
-	answer.InUse = c.squatted(t.Addr)
-	if answer.InUse && chance.IntN(2) == 0 {
-		answer.Hardware = "\x02\x67\xff\x00\x00\x01"
+	if onLAN && c.proxyARP {
+		card = routerCard
 	}
-	for _, d := range c.devices {
-		if d.uses(t.Addr) && chance.IntN(4) != 0 {
-			answer.InUse = true
-			answer.Hardware = d.shown()
-		}
+	answer := dhcp4.ProbeAnswer{Asked: onLAN || t.ICMP}
+	reaches := t.To == "" || t.To == card
+	switch {
+	case !onLAN:
+		answer.InUse = t.ICMP && (isUsed || c.echoes) && (c.losesOneIn == 0 || chance.IntN(c.losesOneIn) != 0)
+		answer.By = dhcp4.ByICMP
+	case reaches && isUsed && t.ICMP:
+		answer = dhcp4.ProbeAnswer{Asked: true, InUse: true, Hardware: card, By: dhcp4.ByICMP}
+	case reaches && (isUsed || c.proxyARP) && t.ARP:
+		answer = dhcp4.ProbeAnswer{Asked: true, InUse: true, Hardware: card, By: dhcp4.ByARP}
+	}
+	misleads := !onLAN && c.losesOneIn != 0 // Lost pings can make a router look like a device.
+	if answer.InUse && (isUsed || misleads) && !t.Brief && !slices.Contains(c.answered, t.Addr) {
+		c.answered = append(c.answered, t.Addr)
 	}
 	return answer
+}
+
+// userOf returns the card of a device that uses a, and is awake.
+func (c *cluster) userOf(a netip.Addr, chance *rand.Rand) (card string, found bool) {
+	if c.squatted(a) {
+		return squatterCard, true
+	}
+	for _, d := range c.devices {
+		if d.uses(a) && chance.IntN(4) != 0 {
+			return string(d.hw), true
+		}
+	}
+	return "", false
 }
 
 // uses reports whether the device is running with address a.
@@ -95,10 +148,22 @@ func (c *cluster) quarantineOrEnd(v storage.View) storage.Command {
 	return nil
 }
 
-// answeredProbe checks that an address is taken out of service only after a probe that is not a brief ping.
+// passedOver checks that a node does not offer a, which is neither reserved nor booked, soon after it has
+// seen the card of a squatter there (U).
+func (j *judge) passedOver(n *node, a netip.Addr) {
+	at, seen := j.c.seen[sighting{n.server, a}]
+	age := j.c.w.now - at
+	if seen && age > time.Second && age < 50*time.Second && at > n.clocks.odd && n.pausedFor == 0 {
+		j.broken("U: %s offers %v, for which a squatter has answered %v ago", n.id, a, age)
+	}
+}
+
+// answeredProbe checks that an address is taken out of service only after a device has answered a probe that
+// is not a brief ping.
 func (j *judge) answeredProbe(index int, a netip.Addr) {
 	if !slices.Contains(j.c.answered, a) {
-		j.broken("P7: entry %d takes %v out of service, which has answered at most a brief ping", index, a)
+		j.broken("P7: entry %d takes %v out of service, for which no device has answered more than a brief "+
+			"ping", index, a)
 	}
 }
 

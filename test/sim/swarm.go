@@ -47,7 +47,7 @@ func build(o Options, words bool) *cluster {
 	}
 	w.withOwnChance(chanceOfTrust+3, func() { c.promises = c.current && o.Aim == "" && w.oneIn(2) })
 	w.withOwnChance(chanceOfTimes, func() { c.ownTimes = o.Aim == "" && w.oneIn(2) })
-	w.withOwnChance(chanceOfProbes, func() { c.echoes = w.oneIn(4) })
+	w.withOwnChance(chanceOfProbes, c.drawPings)
 	if c.takeAim(); c.trusting {
 		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}

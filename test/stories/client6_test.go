@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
@@ -24,7 +25,9 @@ func (w *world) reply6(from *machine, payload []byte) {
 	if err != nil {
 		w.end(fmt.Errorf("a reply is malformed: %w", err))
 	}
+	// A clone has the DUID of another card, so the end of the card comes from its link-local address.
 	card := m.Options.ClientID().(*dhcpv6.DUIDLL).LinkLayerAddr
+	card = slices.Concat(card[:4], net.HardwareAddr(outer.(*dhcpv6.RelayMessage).PeerAddr[14:]))
 	c := w.clientWith(card)
 	c.logMessage6("GETS", m, "machine", from.name)
 	for a, valid := range lifetimes(m) {
@@ -131,13 +134,18 @@ func (c *client) message6(kind dhcpv6.MessageType, named map[netip.Prefix]time.D
 		}
 	}
 	duid := &dhcpv6.DUIDLL{HWType: iana.HWTypeEthernet, LinkLayerAddr: c.card}
+	if c.id != nil {
+		duid.LinkLayerAddr = c.id
+	}
 	m, _ := dhcpv6.NewMessage(dhcpv6.WithClientID(duid))
 	m.MessageType = kind
 	if kind == dhcpv6.MessageTypeInformationRequest {
 		return m
 	}
 	m.AddOption(addresses)
-	m.AddOption(prefixes)
+	if c.id == nil { // Clones would share a prefix, which no DECLINE can separate.
+		m.AddOption(prefixes)
+	}
 	if kind != dhcpv6.MessageTypeSolicit && kind != dhcpv6.MessageTypeRebind && kind != dhcpv6.MessageTypeConfirm {
 		m.AddOption(dhcpv6.OptServerID(c.serverID))
 	}

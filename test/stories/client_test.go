@@ -27,7 +27,7 @@ type client struct {
 	card   net.HardwareAddr
 	six    bool
 	port   string // the circuit ID or Interface-Id that its relay agent adds, if any
-	id     []byte // its DHCPv4 client identifier, if that does not depend on its card
+	id     []byte // its client identifier, or the card in its DUID, if that does not depend on its own card
 	chance *rand.Rand
 	// ignoresPings is set if it has a firewall, as every fourth client does.
 	ignoresPings bool

@@ -120,17 +120,16 @@ func (a *author) say(verb string, args ...string) {
 	a.lines = append(a.lines, strings.Join(append([]string{verb}, args...), " "))
 }
 
-// squatters puts up to six devices into the pool of the link racks. With the address of an original, a clone
-// then meets fewer answers than dhcp4.AnswersMax.
+// squatters puts up to twelve devices at the start of the pool of the link racks.
 func (a *author) squatters() {
-	for _, host := range a.Perm(10)[:a.IntN(7)] {
+	for _, host := range a.Perm(14)[:a.IntN(13)] {
 		a.say("squatter", fmt.Sprintf("10.%d.0.%d", racks, firstHost+host))
 	}
 }
 
 // pings boots devices whose addresses depend on the default ping.
 func (a *author) pings() {
-	a.say(pick(a, "clones", "new-cards", "second-card", "echoes"))
+	a.say(pick(a, "clones", "new-cards", "second-card", "clone6", "echoes"))
 	a.waited += 2 * time.Second
 }
 

@@ -4,13 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+	"github.com/insomniacslk/dhcp/dhcpv6"
 
 	"port67/internal/wallclock"
-	"port67/server"
 	"port67/server/dhcp4"
 	"port67/storage"
 )
@@ -23,13 +22,13 @@ type use struct {
 
 // Probe asks the devices. It ends with the last answer, or with the timeout of a silent address. All devices
 // are behind routers, so no answer has a hardware address.
-func (l *link) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+func (l *link) Probe(ctx context.Context, targets []dhcp4.Probe) ([]dhcp4.ProbeAnswer, error) {
 	w := l.m.w
-	answers := make([]server.ProbeAnswer, len(targets))
+	answers := make([]dhcp4.ProbeAnswer, len(targets))
 	var wait time.Duration
 	for i, target := range targets {
 		timeout := time.Duration(target.Millis) * time.Millisecond
-		answers[i] = server.ProbeAnswer{Asked: true, By: "icmp", InUse: w.answers(target.Addr)}
+		answers[i] = dhcp4.ProbeAnswer{Asked: true, By: "icmp", InUse: w.answers(target.Addr)}
 		if answers[i].InUse {
 			w.noteAnswer(target)
 			timeout = min(timeout, 2*w.net.delay)
@@ -42,7 +41,12 @@ func (l *link) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.Probe
 
 // answers reports whether a squatter, a router or a running client answers a probe of a.
 func (w *world) answers(a netip.Addr) bool {
-	if _, ok := w.squatters.Load(a); ok || w.echoes.Load() && a.As4()[1] == walled {
+	return w.isUsed(a) || w.echoes.Load() && a.As4()[1] == walled
+}
+
+// isUsed reports whether a squatter or a running client answers a probe of a.
+func (w *world) isUsed(a netip.Addr) bool {
+	if _, ok := w.squatters.Load(a); ok {
 		return true
 	}
 	stored, _ := w.uses.Load(a)
@@ -54,7 +58,7 @@ func (w *world) noteAnswer(target dhcp4.Probe) {
 	w.log.Info("ANSWERS", "addr", target.Addr, "brief", target.Brief)
 	if target.Brief {
 		w.count("answered pings")
-	} else {
+	} else if w.isUsed(target.Addr) {
 		w.probed.Store(target.Addr, true)
 	}
 }
@@ -83,6 +87,8 @@ func (w *world) pingStep(verb string) (err error) {
 		err = w.changeCards(racks)
 	case "second-card":
 		err = w.declineSecondCard()
+	case "clone6":
+		err = w.declineClone6()
 	case "echoes":
 		err = w.bootBehindEchoes()
 	}
@@ -115,7 +121,7 @@ const bootPause = 2 * time.Second
 func (c *client) boot() error {
 	pass(bootPause)
 	c.idle(400 * time.Millisecond)
-	if !c.getsACK((*client).discover) {
+	if !c.getsACK((*client).start) {
 		return fmt.Errorf("unserved: %v gets no address", c.card)
 	}
 	return nil
@@ -195,32 +201,49 @@ func (w *world) declineSecondCard() error {
 	return keepRenewing(first, second)
 }
 
-// bootBehindEchoes boots a newcomer and a machine with changing cards while their router answers every ping.
-// It does nothing while the nodes probe after a recovery, because they believe the answers to those probes.
-func (w *world) bootBehindEchoes() error {
-	inDoubt := func(m *machine) (doubt bool) {
-		if p := m.running.Load(); p != nil {
-			p.Cluster().Read(func(v storage.View) { doubt = v.Doubt() != 0 })
+// declineClone6 is declineSecondCard for a DHCPv6 host and its clone, which have one DUID.
+func (w *world) declineClone6() error {
+	original, clone := w.newClient(racks), w.newClient(racks)
+	for _, c := range []*client{original, clone} {
+		c.six = true
+		c.id = original.card
+	}
+	if err := original.boot(); err != nil {
+		return err
+	}
+	pass(bootPause)
+	clone.serverID = original.serverID
+	reply := clone.ask6(dhcpv6.MessageTypeRequest, nil)
+	if reply == nil || lifetimes(reply)[*original.last.Load()] == 0 {
+		return fmt.Errorf("lost: the card %v does not get %v, which its DUID has", clone.card, original.address())
+	}
+	clone.ask6(dhcpv6.MessageTypeDecline, lifetimes(reply))
+	if err := clone.boot(); err != nil {
+		return err
+	}
+	for _, c := range []*client{original, clone} {
+		if err := c.requireACK((*client).renew6); err != nil {
+			return err
 		}
-		return doubt
 	}
-	if slices.ContainsFunc(w.machines, inDoubt) {
-		w.count("echoes omitted after a recovery")
-		return nil
-	}
+	return nil
+}
+
+// bootBehindEchoes boots a newcomer and a machine with changing cards while their router answers every ping.
+func (w *world) bootBehindEchoes() error {
 	w.echoes.Store(true)
 	defer w.echoes.Store(false)
 	w.newcomer(walled, false)
 	return w.changeCards(walled)
 }
 
-// checkQuarantines fails if an address is out of service, unless it has answered a probe other than a brief
-// ping. The only DECLINEs of a story are those of second cards.
+// checkQuarantines fails if an address is out of service, unless a device has answered a probe other than a
+// brief ping. The only DECLINEs of a story are those of second cards and clones.
 func (w *world) checkQuarantines(_ context.Context, p *process) (err error) {
 	p.Cluster().Read(func(v storage.View) {
 		for l := range v.Declined(netip.Addr{}) {
 			if _, ok := w.probed.Load(l.Addr); !ok {
-				err = fmt.Errorf("lost: %v is out of service, but has answered at most a brief ping", l.Addr)
+				err = fmt.Errorf("lost: %v is out of service, but no device has answered more than a brief ping", l.Addr)
 			}
 		}
 	})

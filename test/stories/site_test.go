@@ -45,6 +45,7 @@ subnets:
 	subnetText = "  - {prefix: %q, lease: {default: %[2]s, max: %[2]s}, pools: [%s], reservations: [%s]}\n"
 	pingedText = `  - {prefix: 10.%d.0.0/24, lease: {default: %s, max: %[2]s}, allocation: lowest,
      pools: [10.%[1]d.0.10-10.%[1]d.0.250]}
+  - {prefix: "2001:db8:%[1]d::/64", lease: {default: %[2]s, max: %[2]s}, pools: ["2001:db8:%[1]d::/120"]}
 `
 )
 

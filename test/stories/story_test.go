@@ -75,6 +75,7 @@ import (
 //	clones       three machines with one identifier boot in turn, and must get different addresses
 //	new-cards    a machine restarts three times with a new card, and must keep its address
 //	second-card  a second card declines the address of the first card, which must keep it
+//	clone6       the same for two DHCPv6 hosts with one DUID, in 2001:db8:6::/64
 //	echoes       a newcomer and new-cards, behind a router that answers every ping
 //
 // These steps are for long cuts, and need an office too. From isolate to mend, there must be no other faults:
@@ -339,7 +340,7 @@ func (w *world) step(verb string, args []string) (err error) {
 		return w.deviceStep(verb, args)
 	case "squatter":
 		return w.addSquatter(value)
-	case "clones", "new-cards", "second-card", "echoes":
+	case "clones", "new-cards", "second-card", "clone6", "echoes":
 		return w.pingStep(verb)
 	case "settle":
 		return w.settle()

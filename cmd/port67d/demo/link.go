@@ -219,8 +219,8 @@ func (l *Link) Send6(_ context.Context, payload []byte, to dhcp.Dest) error {
 func (*Link) SendRARP(context.Context, int, []byte) error { return errNotCarried }
 
 // Probe reports all targets as unused, because a simulated device only uses the address of its lease.
-func (*Link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
-	answers := make([]server.ProbeAnswer, len(targets))
+func (*Link) Probe(_ context.Context, targets []dhcp4.Probe) ([]dhcp4.ProbeAnswer, error) {
+	answers := make([]dhcp4.ProbeAnswer, len(targets))
 	for i := range answers {
 		answers[i].Asked = true
 	}
@@ -276,8 +276,8 @@ func (l *Link) Addresses6() []netip.Addr {
 // LastingAddresses6 returns the same as Addresses6.
 func (l *Link) LastingAddresses6() []netip.Addr { return l.Addresses6() }
 
-// SingleAddresses6 returns nothing, because the node's IPv6 address is in a /64.
-func (*Link) SingleAddresses6() map[netip.Addr]string { return nil }
+// FurtherAddresses returns nothing, because the node has only the addresses of its link.
+func (*Link) FurtherAddresses() map[netip.Addr]listen.FurtherAddress { return nil }
 
 // Reached returns the same as Addresses.
 func (l *Link) Reached() []netip.Addr { return l.Addresses() }

@@ -74,8 +74,8 @@ func (n *Node) followAddresses(ctx context.Context) error {
 	for {
 		own := n.ownAddresses()
 		var again <-chan time.Time
-		if single := n.listener.SingleAddresses6(); len(single) > 0 {
-			n.cluster.Read(func(v storage.View) { own = append(own, notLeased(v, single)...) })
+		if further := n.listener.FurtherAddresses(); len(further) > 0 {
+			n.cluster.Read(func(v storage.View) { own = append(own, notLeased(v, further)...) })
 			again = time.After(lookEvery) // The leases change without notice.
 		}
 		n.cluster.SetAddresses(own)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/server/listen"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -28,9 +29,10 @@ func TestNotLeased(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	single := map[netip.Addr]string{at(4): own}
+	static := listen.FurtherAddress{Static: true, Card: own}
+	single := map[netip.Addr]listen.FurtherAddress{at(4): static}
 	for i, card := range []string{own, other, ""} {
-		single[at(i+1)] = own
+		single[at(i+1)] = static
 		c := storage.Client{Key: lease.AddressesKey(1, []byte{0, 4, byte(i)}), HType: 1, CHAddr: card}
 		if err := site.Must(storage.Bind{Client: c, Addr: at(i + 1), Mode: storage.Selecting}); err != nil {
 			t.Fatal(err)
@@ -39,6 +41,14 @@ func TestNotLeased(t *testing.T) {
 	const want = "[2001:db8::2 2001:db8::4]"
 	if got := fmt.Sprint(notLeased(storage.ViewOf(site.State), single)); got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+	// An address with a lifetime may be the lease of any card. It matters only in a pool, like an IPv4 address.
+	dynamic := listen.FurtherAddress{Card: own}
+	further := map[netip.Addr]listen.FurtherAddress{
+		at(2): dynamic, at(5): dynamic, at(99): dynamic, at(98): static, netip.MustParseAddr("10.67.1.1"): static,
+	}
+	if got := fmt.Sprint(notLeased(storage.ViewOf(site.State), further)); got != "[2001:db8::5 2001:db8::98]" {
+		t.Errorf("got %s, want [2001:db8::5 2001:db8::98]", got)
 	}
 	site.Pass(24 * time.Hour)
 	later := storage.Client{Key: lease.AddressesKey(1, []byte{0, 4, 9})}

@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"time"
 
-	"port67/server"
 	"port67/server/dhcp"
 	"port67/server/dhcp4"
+	"port67/server/listen"
 )
 
 // noClients is the ClientListener of a witness. It opens no socket, so it needs no capabilities.
@@ -19,7 +19,7 @@ var errWitness = errors.New("this node is a witness, and serves no clients")
 func (noClients) Send4(context.Context, []byte, dhcp.Dest) error { return errWitness }
 func (noClients) Send6(context.Context, []byte, dhcp.Dest) error { return errWitness }
 func (noClients) SendRARP(context.Context, int, []byte) error    { return errWitness }
-func (noClients) Probe(context.Context, []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+func (noClients) Probe(context.Context, []dhcp4.Probe) ([]dhcp4.ProbeAnswer, error) {
 	return nil, errWitness
 }
 func (noClients) Run(ctx context.Context) error                { <-ctx.Done(); return nil }
@@ -40,8 +40,8 @@ func (noClients) Stuck() error                                 { return nil }
 func (noClients) Attached() []dhcp.Ingress                     { return nil }
 func (noClients) Uplinks() map[string][]netip.Addr             { return nil }
 func (noClients) LastingAddresses6() []netip.Addr              { return nil }
-func (noClients) SingleAddresses6() map[netip.Addr]string      { return nil }
 func (noClients) Routed() []netip.Addr                         { return nil }
 func (noClients) Unheard(netip.Addr) string                    { return "" }
 
-func (noClients) HoldWithoutQuorum([]netip.Addr, time.Duration) error { return nil }
+func (noClients) FurtherAddresses() map[netip.Addr]listen.FurtherAddress { return nil }
+func (noClients) HoldWithoutQuorum([]netip.Addr, time.Duration) error    { return nil }

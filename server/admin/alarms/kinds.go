@@ -231,7 +231,7 @@ var alarmKinds = [...]struct {
 	recoveryRunning: {"recovery_running", sparesDevices, "cluster",
 		"The cluster is recovering after a restore or a take-over", "operations/backup.md#recovery-after-a-restore",
 		"no action is needed, because all pools are open and the probes end by themselves. If new clients get no " +
-			"address because a router answers pings for all addresses, run dhcpctl cluster recovery end"},
+			"address because a router answers pings for a whole pool, run dhcpctl cluster recovery end"},
 	zoneFailing: {"zone_failing", weakens, "cluster", "Names are not written to zone NAME",
 		"operations/names.md#when-a-name-is-missing", "dhcpctl zone check NAME"},
 	sourceStale: {"source_stale", weakens, "cluster", "Reservations do not follow source NAME",

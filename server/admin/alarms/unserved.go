@@ -102,7 +102,7 @@ func (r *unservedReport) describe(v storage.View) {
 	case outcome.UntrustedRelay:
 		r.reason = "the relay agent is not listed under relay-trust"
 	case outcome.AddressesInUse:
-		r.reason = "other devices use all addresses that were probed"
+		r.reason = "the free addresses are in use"
 	case outcome.NoIdentifier:
 		r.reason = "the node has no address that it can use as its server identifier"
 	case outcome.SendFailed:
@@ -148,6 +148,9 @@ func DescribeLimit(c *config.Compiled, classes []string, prefix bool) string {
 
 // about returns the reason and the remedy for one attempt. Each failed reply has its own.
 func (r *unservedReport) about(a *server.Attempt) (reason, remedy string) {
+	if a.InUse != nil {
+		return r.reason + ": " + a.InUse.Describe(), r.remedy
+	}
 	if a.Failure == nil {
 		return r.reason, r.remedy
 	}

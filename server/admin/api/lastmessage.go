@@ -286,7 +286,7 @@ var shortOutcomes = map[string]string{
 	"no_open_pool_told":  "no pool is open to this client",
 	"recovering":         "the pool is closed while the cluster recovers after a restore",
 	"recovering_told":    "the pool is closed while the cluster recovers after a restore",
-	"addresses_in_use":   "other devices use all addresses that were probed",
+	"addresses_in_use":   "other devices use the free addresses that the node has tried",
 	"unknown_link":       "no subnet is configured for this link",
 	"unknown_relay":      "the subnet does not list this relay agent",
 	"untrusted_relay":    "relay-trust does not list this relay agent",

@@ -14,6 +14,7 @@ import (
 	"port67/server/admin/api"
 	"port67/server/boot"
 	"port67/server/dhcp/outcome"
+	"port67/server/diag/explain"
 	"port67/server/diag/waiting"
 	"port67/storage"
 	"port67/storage/config"
@@ -90,6 +91,12 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 			text = "DHCPv4: " + text
 		}
 		advice = append(advice, text)
+	}
+	for _, step := range would[false].GetSteps() {
+		if step.GetTopic() == explain.InUseTopic {
+			advice = append(advice, "On "+would[false].GetNode()+" "+step.GetText()+". If an address was set by "+
+				"hand, exclude or reserve it.")
+		}
 	}
 	for _, o := range would[false].GetOptions() {
 		if o.GetNoRoom() {

@@ -158,10 +158,11 @@ var outcomes = [...]entry{
 	},
 	AddressesInUse: {
 		"addresses_in_use",
-		"The client got no answer because every address that the node probed for it was in use by another " +
-			"device. The client will retry.",
-		"Find the devices that use addresses without a lease: dhcpctl lease list --status declined. See " +
-			"docs/operations/conflicts.md.",
+		"The client got no answer because other devices use the free addresses that the node has tried. The " +
+			"client will retry.",
+		"Exclude the addresses that were set by hand, and enlarge the pool if it is full. If one router or " +
+			"firewall answers for the whole pool, write probe: {icmp: off} in the subnet, or end a running " +
+			"recovery. See docs/operations/conflicts.md.",
 	},
 	UnknownLink: {
 		"unknown_link",

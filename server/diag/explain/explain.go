@@ -53,6 +53,8 @@ type Explanation struct {
 	Result  storage.Result
 	// Extends is true if the booking would be extended after the reply.
 	Extends bool
+	// Earlier is the last real search of this node that has passed over an address for the client.
+	Earlier Search
 
 	Self storage.NodeID
 	// Owner is the node that owns the bucket of the client.
@@ -75,6 +77,15 @@ type Explanation struct {
 	// Shortage describes the addresses that are available to the client. It is nil if the link is unknown.
 	Shortage *shortage.Shortage
 }
+
+// Search holds up to SearchMax addresses that a node has passed over for a client at one time.
+type Search struct {
+	Time       time.Time
+	PassedOver []dhcp4.PassedOver
+}
+
+// SearchMax is the maximum number of addresses in a Search.
+const SearchMax = 3
 
 // PoolUse is the usage of a pool, and whether it is open to the client.
 type PoolUse struct {

@@ -22,11 +22,25 @@ import (
 // Line is one step of an explanation, with its topic.
 type Line struct{ Topic, Text string }
 
+// InUseTopic is the topic of the step that describes Explanation.Earlier.
+const InUseTopic = "in use"
+
+// describe says which addresses were passed over, and why. It returns "" if there were none.
+func (s *Search) describe() string {
+	if len(s.PassedOver) == 0 {
+		return ""
+	}
+	return "at " + s.Time.UTC().Format(time.DateTime) + " UTC, the node passed over an address for the " +
+		"client, because " + strings.Join(humanize.Each(s.PassedOver, dhcp4.PassedOver.Describe), ", and ")
+}
+
 // Reason explains the outcome for this particular client and link.
 func (x *Explanation) Reason() string {
 	switch {
 	case x.Outcome.LacksAddress() && x.Shortage != nil:
 		return x.Shortage.What()
+	case x.Outcome == outcome.AddressesInUse && len(x.Trace.Decision.PassedOver) > 0:
+		return "the free addresses are in use: " + x.Trace.Decision.PassedOver[0].Describe()
 	case x.Outcome == outcome.UnknownLink || x.Outcome == outcome.UnknownRelay:
 		return x.whereAndWhy()
 	}
@@ -108,6 +122,7 @@ func (x *Explanation) Lines() []Line {
 	if x.Shortage != nil && x.Shortage.Lacks() && (x.Outcome.LacksAddress() || x.Shortage.Reserved()) {
 		add("addresses", x.Shortage.What())
 	}
+	add(InUseTopic, x.Earlier.describe())
 	add("name", x.Name)
 	client, _ := x.Query.ClientKey()
 	add("turn", x.turn(client))

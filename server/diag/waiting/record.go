@@ -48,6 +48,7 @@ type message struct {
 	exchange dhcp.Exchange
 	turn     turn.Reason
 	failure  *outcome.SendError
+	inUse    *dhcp4.PassedOver // as in Attempt
 
 	key      lease.Key
 	hardware string // may be empty
@@ -120,6 +121,9 @@ func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
 	m := r.message(step4(q), d.Path.Link, q.Firmware())
 	m.hardware = string(q.Hardware())
 	m.classes = d.Classes
+	if r.Outcome == outcome.AddressesInUse && len(d.PassedOver) > 0 {
+		m.inUse = new(d.PassedOver[0])
+	}
 	m.key = d.Key
 	if m.key == "" {
 		m.key, _ = q.ClientKey()

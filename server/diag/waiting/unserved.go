@@ -9,6 +9,7 @@ import (
 
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
+	"port67/server/dhcp4"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/shortage"
@@ -27,6 +28,8 @@ type Attempt struct {
 	Interface string
 	// Failure says why the reply was not sent. It may be nil.
 	Failure *outcome.SendError
+	// InUse is an address that the client was refused, with its user. It may be nil.
+	InUse *dhcp4.PassedOver
 }
 
 // Unserved describes the clients that get no address for one cause.
@@ -52,7 +55,7 @@ type confirmation struct {
 
 func (m *message) attempt() Attempt {
 	client := cmp.Or(config.FormatHardware([]byte(m.hardware)), m.key.String())
-	return Attempt{m.time, client, m.classes, m.relay, m.iface, m.failure}
+	return Attempt{m.time, client, m.classes, m.relay, m.iface, m.failure, m.inUse}
 }
 
 func byTime(a, b *row) int { return a.last.time.Compare(b.last.time) }

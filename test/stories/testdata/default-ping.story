@@ -14,10 +14,11 @@ wait 2s
 clones
 new-cards
 second-card
+clone6
 echoes
 alarms
 -- dhcp.yaml --
 subnets:
   - {prefix: 10.6.0.0/24, allocation: lowest, pools: [10.6.0.10-10.6.0.99]}
-  # All addresses of this pool answer before a node has pinged eight.
   - {prefix: 10.7.0.0/24, pools: [10.7.0.10-10.7.0.15]}
+  - {prefix: "2001:db8:6::/64", pools: ["2001:db8:6::/120"]}
