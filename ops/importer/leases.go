@@ -84,6 +84,14 @@ func (l *Lease) written() int64 {
 	return l.Heard() - int64(l.FileAge)
 }
 
+// isOlder reports whether other is the better record of an address. A known age beats a guessed one.
+func (l *Lease) isOlder(other *Lease) bool {
+	if l.Guessed != other.Guessed {
+		return l.Guessed
+	}
+	return l.written() < other.written()
+}
+
 // Endless reports whether l is infinite.
 func (l *Lease) Endless() bool { return l.Lifetime == infinite }
 
@@ -176,7 +184,7 @@ func (s *Leases) merged(conflict func(Lease)) *leaseSet {
 		l := *row
 		other, both := s.first.get(l.unit())
 		living, otherLives := l.Running(s.now), other.Running(s.now)
-		if both && (otherLives && !living || living == otherLives && l.written() < other.written()) {
+		if both && (otherLives && !living || living == otherLives && l.isOlder(&other)) {
 			l, other = other, l
 		}
 		switch {

@@ -75,3 +75,21 @@ func TestCountFromNewest_Pair(t *testing.T) {
 		}
 	}
 }
+
+// A partner that has not seen a reserved device shows a row without times and without a name.
+func TestAnother_KnownAgeBeatsGuessedAge(t *testing.T) {
+	const now = 1_800_000_000
+	known, guessed := row(1, 1, now-600), row(1, 1, now)
+	known.Hostname = "printer"
+	guessed.Guessed = true
+	for _, files := range [][]Lease{{known, guessed}, {guessed, known}} {
+		var pair Leases
+		for _, l := range files {
+			pair.Add(l)
+			pair.Another(now)
+		}
+		if got := pair.All()[0]; got.Hostname != "printer" || got.Left(now) != 3600 {
+			t.Errorf("got %q with %d s left, want printer with 3600 s", got.Hostname, got.Left(now))
+		}
+	}
+}
