@@ -43,6 +43,7 @@ func CompareLinks(old, next *config.Compiled) *Links {
 	}
 	t.compareLinks()
 	t.compareGlobalHosts()
+	t.compareNamedHosts()
 	if !t.all {
 		t.joinOverlapping()
 		t.joinWays()
@@ -147,6 +148,17 @@ func (t *Links) noteSharedValues(link string) {
 				t.servers[a] = true
 				t.JoinAt(link, a)
 			}
+		}
+	}
+}
+
+// compareNamedHosts touches the links whose pools gain or lose an address, because any link names a server
+// there.
+func (t *Links) compareNamedHosts() {
+	old, next := t.both[0], t.both[1]
+	for _, p := range old.AllPools() {
+		if !slices.Equal(old.HostsIn(p.Range), next.HostsIn(p.Range)) {
+			t.Touch(p.Subnet.Link.Name)
 		}
 	}
 }
