@@ -114,6 +114,53 @@ func TestInUse_RowOfDevices(t *testing.T) {
 	}
 }
 
+// In a pool that has served for a while, only the addresses that were set by hand have never been leased. In
+// any pool, the devices pile up on the path that all searches share.
+func TestInUse_ManyDevicesDelayFewClients(t *testing.T) {
+	for _, allocation := range []string{"lowest", "spread"} {
+		for _, isUsed := range []bool{false, true} {
+			s := newScene(t, "many", fmt.Appendf(nil,
+				"subnets: [{prefix: 10.67.0.0/16, allocation: %s, pools: [10.67.1.1-10.67.1.240]}]\n", allocation))
+			s.unexplained = true
+			for host := 1; host <= 240; host++ {
+				a := fmt.Sprint("10.67.1.", host)
+				if host%3 == 0 {
+					s.squat(a, 1, serverCard)
+				} else if isUsed {
+					s.hear([]string{"REQUEST", fmt.Sprintf("mac=0267020%05x", host), "ip=" + a, "sid=10.67.0.2"})
+					s.pass(time.Second)
+				}
+			}
+			s.do([]string{"pass", "24h"})
+			delayed := 0
+			for client := 1; client <= 100; client++ {
+				card := fmt.Sprintf("mac=0267010%05x", client)
+				a, err := netip.ParseAddr(s.offerTo(card))
+				if err != nil || s.squatters[a] != "" {
+					delayed++
+					continue
+				}
+				s.hear([]string{"REQUEST", card, "ip=" + a.String(), "sid=10.67.0.2"})
+				s.pass(probeMemory)
+			}
+			if delayed > 5 {
+				t.Errorf("%s, used %t: %d of 100 clients get no offer at once, want at most 5", allocation, isUsed,
+					delayed)
+			}
+		}
+	}
+}
+
+// The running device of a pool of one would answer a probe in advance.
+func TestInUse_PoolOfOneIsNotProbedAhead(t *testing.T) {
+	s := poolScene(t, "probe: {icmp: on}", "10.67.1.1")
+	s.squat("10.67.1.1", 1, "router")
+	s.server.ProbeAhead(t.Context())
+	if got := s.offerTo("client=1"); got != "10.67.1.1" {
+		t.Errorf("got %s, want 10.67.1.1", got)
+	}
+}
+
 // A client whose former address is in use gets the address that it asks for, and not one beyond the row.
 func TestInUse_StepsKeepTheWish(t *testing.T) {
 	s := newScene(t, "wish", []byte("lease: 10m\n"+largePool))
@@ -152,12 +199,22 @@ func TestInUse_FullPoolRefusesAndNamesTheDevice(t *testing.T) {
 }
 
 // A verdict without a card may rest on lost pings, so it refuses a client only once.
-func TestInUse_RefusalForgetsAnswersWithoutACard(t *testing.T) {
+func TestInUse_RefusalChecksAnswersWithoutACard(t *testing.T) {
 	s := poolScene(t, "", "10.67.1.1-10.67.1.2")
 	s.squat("10.67.1.1", 2, "router")
 	if got := s.offerTo("client=1"); got != "addresses_in_use" {
 		t.Fatalf("got %s, want addresses_in_use", got)
 	}
+	s.pass(2 * time.Second)
+	if x := s.explainDiscover("client=1"); x.Outcome != outcome.AddressesInUse {
+		t.Errorf("explained as %v, want addresses_in_use", x.Outcome)
+	}
+	s.arpLeft = new(0)
+	if got := s.offerTo("client=2"); got != "addresses_in_use" {
+		t.Errorf("above the rate limit: got %s, want addresses_in_use", got)
+	}
+	s.arpLeft = nil
+	s.server.WithdrawOffer(netip.MustParseAddr("10.67.1.1"))
 	s.squat("10.67.0.0", 1<<16, "router")
 	if got := s.offerTo("client=1 xid=2"); got != "10.67.1.1" {
 		t.Errorf("the retransmission gets %s, want 10.67.1.1", got)

@@ -61,6 +61,9 @@ func (s *Server) targets() []dhcp4.Probe {
 	var targets []dhcp4.Probe
 	for range min(len(pools), aheadMax) {
 		p := pools[s.probes.turn(len(pools))]
+		if !doubt && p.Size() == 1 { // Its client has a claim, and would answer for itself.
+			continue
+		}
 		var free []netip.Addr
 		offers := s.offers.At(s.clock.Now(), dhcp.Exchange{})
 		s.reader.Read(func(v storage.View) { free = s.nextOf(v, p, &own, offers.Held(), want) })

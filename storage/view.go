@@ -89,6 +89,19 @@ func (v View) SuitableIA(c Client, link string, wish netip.Addr, bits uint8, own
 // every free address counts, even one that is offered last. The result is false if there is none.
 func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
+	return v.freeIn(p, from, owned, taken, false)
+}
+
+// NextFreeIn is like FreeIn, but returns the first free IPv4 address from from on, although others may never
+// have been leased.
+func (v View) NextFreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.BucketSet, taken *lease.Space,
+) (netip.Addr, bool) {
+	return v.freeIn(p, from, owned, taken, true)
+}
+
+func (v View) freeIn(p *config.CompiledPool, from netip.Addr, owned *lease.BucketSet, taken *lease.Space,
+	byPosition bool,
+) (netip.Addr, bool) {
 	if v.s.isClosed(p) {
 		return netip.Addr{}, false
 	}
@@ -98,7 +111,7 @@ func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.Bucke
 	}
 	return v.s.leases.Free(lease.FreeQuery{
 		Ranges: p.Ranges, Bits: p.Length, Start: from, Buckets: buckets, Early: p.Subnet.EarlyReuse, Beside: taken,
-		Reserved: v.s.reservations.Taken(), Taken: v.s.isShut, Now: v.s.clock,
+		Reserved: v.s.reservations.Taken(), Taken: v.s.isShut, Now: v.s.clock, ByPosition: byPosition,
 	})
 }
 

@@ -96,7 +96,6 @@ func (s *Inquiries) Open(v storage.View, target *Probe, answer *ProbeAnswer) *In
 // over the whole subnet.
 func (s *Inquiries) controls(v storage.View, sub *config.CompiledSubnet, target netip.Addr,
 ) (out []netip.Addr) {
-	const goldenSection = uint32(0x9e3779b9)
 	hosts := ^uint32(0) >> sub.Prefix.Bits()
 	step := goldenSection>>sub.Prefix.Bits() | 1 // An odd step visits every address.
 	for i := uint32(1); i <= min(hosts, candidatesMax) && len(out) < controlsMax; i++ {

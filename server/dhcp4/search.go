@@ -2,6 +2,7 @@ package dhcp4
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"net/netip"
 	"slices"
 
@@ -16,9 +17,12 @@ import (
 
 const (
 	// passedOverMax is the maximum number of addresses that one search passes over.
-	passedOverMax = 64
+	passedOverMax = 256
 	// rowMax is the number of addresses in use after which "allocation: lowest" begins to leave gaps.
 	rowMax = 7
+	// unusedMax is the number of addresses in use after which a search stops preferring those that were never
+	// leased. In a pool that has served for a while, all of those were set by hand.
+	unusedMax = 4
 )
 
 // PassedOver is an address that suits a client, but that somebody else uses.
@@ -166,23 +170,34 @@ func (c *chooser) suitable(client *storage.Client, wish netip.Addr, own *lease.B
 }
 
 // beyond returns the free address at which the search goes on, after a and row earlier addresses were in use.
-// Such addresses come in rows, so the steps grow.
+// Such addresses come in rows, so the steps grow. They differ for each client and attempt, because the silent
+// addresses on a common path would soon be leased.
 func (c *chooser) beyond(a netip.Addr, row int, own *lease.BucketSet, taken *lease.Space) (netip.Addr, bool) {
 	pool, ok := c.Config.PoolOf(a)
+	steps := row
 	if ok && pool.Subnet.Allocation == config.AllocationLowest {
-		row -= rowMax
+		steps -= rowMax
 	}
-	if !ok || row < 0 {
+	if !ok || steps < 0 {
 		return netip.Addr{}, false
 	}
 	if own == nil {
 		own = new(lease.AllBuckets()) // They lack the addresses that are offered last.
 	}
-	step := uint32((row + 2) * (row + 2) * (row + 2))
+	step := uint32((steps + 2) * (steps + 2) * (steps + 2))
+	attempt := uint32(c.Key.Bucket())<<16 | uint32(c.query.secs())
+	step += bits.RotateLeft32(attempt*goldenSection, 16) % step
 	first := number(pool.Range.First)
 	size := number(pool.Range.Last) - first + 1
-	return c.view.FreeIn(pool, address(first+(number(a)-first+step)%size), own, taken)
+	from := address(first + (number(a)-first+step)%size)
+	if row < unusedMax {
+		return c.view.FreeIn(pool, from, own, taken)
+	}
+	return c.view.NextFreeIn(pool, from, own, taken)
 }
+
+// goldenSection is 2³² divided by the golden ratio. Its multiples spread evenly.
+const goldenSection uint32 = 0x9e3779b9
 
 func number(a netip.Addr) uint32 { return binary.BigEndian.Uint32(a.AsSlice()) }
 

@@ -9,6 +9,9 @@ import (
 // inspect ARP commonly shut a port above 15 packets per second, and the kernel sends some too.
 const briefARPMax = 12
 
+// kernelARPs is the number of requests that Linux sends for a silent address, one per second (mcast_solicit).
+const kernelARPs = 3
+
 // arpLimit enforces briefARPMax for all interfaces together, because a node cannot tell which of them share a
 // switch port. The cards of a virtual machine often do. A token bucket would allow its burst on top of its
 // rate.
@@ -18,15 +21,17 @@ type arpLimit struct {
 	oldest int
 }
 
-// send calls transmit if the limit allows one more request, and reports whether it does.
-func (l *arpLimit) send(transmit func()) bool {
+// send calls transmit if the limit allows that many further requests, and reports whether it does.
+func (l *arpLimit) send(requests int, transmit func()) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(l.sent[l.oldest]) <= time.Second {
+	if time.Since(l.sent[(l.oldest+requests-1)%briefARPMax]) <= time.Second {
 		return false
 	}
 	transmit()
-	l.sent[l.oldest] = time.Now() // The request has left by now, however long this goroutine was delayed.
-	l.oldest = (l.oldest + 1) % briefARPMax
+	for range requests {
+		l.sent[l.oldest] = time.Now() // The request has left by now, however long this goroutine was delayed.
+		l.oldest = (l.oldest + 1) % briefARPMax
+	}
 	return true
 }

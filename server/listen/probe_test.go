@@ -93,6 +93,21 @@ func TestProbe_BriefPingsLimitARP(t *testing.T) {
 	}
 }
 
+// On a link that is not served, the kernel sends the ARP requests of a brief ping.
+func TestProbe_BriefPingsLimitTheKernelsARP(t *testing.T) {
+	w := newWorld(t)
+	w.second()
+	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
+	ping := dhcp4.Probe{Addr: netip.MustParseAddr("10.68.0.100"), ICMP: true, Brief: true, Millis: 20}
+	answers, err := l.Probe(t.Context(), slices.Repeat([]dhcp4.Probe{ping}, 6))
+	w.must(err)
+	for i, got := range answers {
+		if got.Limited != (i >= 4) {
+			t.Errorf("ping %d: got %+v, want four pings", i, got)
+		}
+	}
+}
+
 // A card that answers ARP but no ping has not answered a brief ping, but has answered a probe with both.
 func TestProbe_ARPWithoutEcho(t *testing.T) {
 	w := newWorld(t)

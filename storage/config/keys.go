@@ -255,8 +255,8 @@ var groupKeys = []Key{
 	},
 	{
 		Name: "probe", Source: "RFC 2131 §2.2, §3.1",
-		Text: "Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers " +
-			"another address if a device answers. Setting any key of `probe` turns that default ping off, " +
+		Text: "Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and passes " +
+			"it over if another device answers. Setting any key of `probe` turns that default ping off, " +
 			"so with `{icmp: off}` nothing is checked. With `icmp` or `arp` on, an address at which " +
 			"another device answers is taken out of service, as after a DHCPDECLINE. See " +
 			"docs/operations/conflicts.md.",

@@ -91,9 +91,9 @@ rapid-commit: off
 # `secs` never gets an offer. Allowed: at most 255s. Default: 0s. (RFC 2131 §2)
 min-secs: 0s
 
-# Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and prefers another address if
-# a device answers. Setting any key of `probe` turns that default ping off, so with `{icmp: off}` nothing is
-# checked. With `icmp` or `arp` on, an address at which another device answers is taken out of service, as after a
+# Where no key of `probe` is set or inherited, a node pings a free address for 20 ms, and passes it over if another
+# device answers. Setting any key of `probe` turns that default ping off, so with `{icmp: off}` nothing is checked.
+# With `icmp` or `arp` on, an address at which another device answers is taken out of service, as after a
 # DHCPDECLINE. See docs/operations/conflicts.md. (RFC 2131 §2.2, §3.1)
 #
 # icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. By default, a node sends a

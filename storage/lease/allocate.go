@@ -22,6 +22,8 @@ type FreeQuery struct {
 	Buckets BucketSet
 	// Early allows a released address before its booking has ended.
 	Early bool
+	// ByPosition takes the first free IPv4 address from Start on, whether or not it was ever leased.
+	ByPosition bool
 	// Beside is a set of addresses to skip, of any size. It may be nil.
 	Beside *Space
 	// Reserved is the set of reserved addresses, which are skipped like those in Beside. It may be nil.
@@ -46,12 +48,16 @@ func (t *Table) Free(w FreeQuery) (netip.Addr, bool) {
 	if len(w.Ranges) > 0 && w.Ranges[0].First.Is6() {
 		return t.freeUnit(&w)
 	}
-	if a, ok := t.first(known, &w, nil); ok {
-		return a, true
-	}
 	rest := held
 	if w.Early {
 		rest = kept
+	}
+	skipped := known
+	if w.ByPosition {
+		skipped = rest
+	}
+	if a, ok := t.first(skipped, &w, nil); ok {
+		return a, true
 	}
 	best := lruSample{table: t}
 	t.first(rest, &w, best.full)
