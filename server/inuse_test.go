@@ -151,6 +151,22 @@ func TestInUse_ManyDevicesDelayFewClients(t *testing.T) {
 	}
 }
 
+// Behind a router, devices fill four fifths of the subnet, and the leases fill the rest bit by bit.
+func TestInUse_LongRowIsNoRouter(t *testing.T) {
+	s := newScene(t, "row", []byte("subnets: [{prefix: 10.67.0.0/24, pools: [10.67.0.11-10.67.0.250]}]\n"))
+	s.squat("10.67.0.11", 200, "router")
+	for client := 1; client <= 30; client++ {
+		card := fmt.Sprintf("mac=0267010%05x", client)
+		if a, err := netip.ParseAddr(s.offerTo(card)); err == nil {
+			if s.squatters[a] != "" {
+				t.Fatalf("client %d gets %v, which answers", client, a)
+			}
+			s.hear([]string{"REQUEST", card, "ip=" + a.String(), "sid=10.67.0.2"})
+		}
+		s.pass(time.Second)
+	}
+}
+
 // The running device of a pool of one would answer a probe in advance.
 func TestInUse_PoolOfOneIsNotProbedAhead(t *testing.T) {
 	s := poolScene(t, "probe: {icmp: on}", "10.67.1.1")

@@ -14,8 +14,9 @@ import (
 const (
 	// controlsMax is the maximum number of control addresses in the subnet's range of hosts.
 	controlsMax = 8
-	// candidatesMax is the maximum number of addresses among which the controls are sought.
+	// The controls are sought among candidatesMax addresses, of which neighboursMax lie next to each other.
 	candidatesMax = 1024
+	neighboursMax = 16
 )
 
 // Verdict is the meaning of a ProbeAnswer.
@@ -97,12 +98,16 @@ func (s *Inquiries) Open(v storage.View, target *Probe, answer *ProbeAnswer) *In
 func (s *Inquiries) controls(v storage.View, sub *config.CompiledSubnet, target netip.Addr,
 ) (out []netip.Addr) {
 	hosts := ^uint32(0) >> sub.Prefix.Bits()
-	step := goldenSection>>sub.Prefix.Bits() | 1 // An odd step visits every address.
-	for i := uint32(1); i <= min(hosts, candidatesMax) && len(out) < controlsMax; i++ {
-		host := (number(target) + i*step) & hosts
-		a := address(number(target)&^hosts | host)
-		if host != 0 && host != hosts && a != s.Relay && !hasKnownUser(v, sub, a) {
-			out = append(out, a)
+	step := goldenSection>>sub.Prefix.Bits() | 1
+	for i := uint32(1); i <= candidatesMax/neighboursMax && len(out) < controlsMax; i++ {
+		for next := range uint32(neighboursMax) { // The neighbours of a lease are more likely to be silent.
+			host := (number(target) + i*step + next) & hosts
+			a := address(number(target)&^hosts | host)
+			isNew := a != target && a != s.Relay && !slices.Contains(out, a)
+			if host != 0 && host != hosts && isNew && !hasKnownUser(v, sub, a) {
+				out = append(out, a)
+				break
+			}
 		}
 	}
 	return out

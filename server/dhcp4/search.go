@@ -99,7 +99,7 @@ func (c *chooser) choose(client *storage.Client, wish netip.Addr, taken *lease.S
 		return first
 	}
 	*client = clone
-	c.passOver(PassedOver{Addr: first.addr, User: Original, Card: card})
+	c.PassedOver = slices.Insert(c.PassedOver, 0, PassedOver{Addr: first.addr, User: Original, Card: card})
 	return other
 }
 

@@ -133,6 +133,9 @@ func (p *prober) echoed(i int) {
 	if answer.Hardware == "" && t.To == "" {
 		answer.Hardware = p.neighbour(t.Addr)
 	}
+	if p.seeksCard(t) {
+		p.listener.briefARP.expectReply()
+	}
 	answer.InUse = true
 	answer.By = dhcp4.ByICMP
 	p.open--

@@ -149,6 +149,10 @@ func adviseOn(m *api.LastMessage, x *adminv1.ExplainResponse, conf *config.Compi
 		}
 		return "The device has an address that it did not get from the cluster. If it should get a lease, " +
 			"configure it to obtain its address by DHCP."
+	case outcome.AddressesInUse:
+		if !m.Own {
+			return m.Outcome.Advice() + " Run this command on " + m.Node + " to see who answers for the addresses."
+		}
 	case outcome.Denied:
 		return "The device starts over by itself, and asks for another address. If new addresses are refused " +
 			"too, look for a second device with the same identifier."

@@ -160,7 +160,7 @@ var outcomes = [...]entry{
 		"addresses_in_use",
 		"The client got no answer because other devices use the free addresses that the node has tried. The " +
 			"client will retry.",
-		"Exclude the addresses that were set by hand, and enlarge the pool if it is full. If one router or " +
+		"Reserve or exclude the addresses that were set by hand, and enlarge a full pool. If one router or " +
 			"firewall answers for the whole pool, write probe: {icmp: off} in the subnet, or end a running " +
 			"recovery. See docs/operations/conflicts.md.",
 	},

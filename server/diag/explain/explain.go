@@ -78,14 +78,12 @@ type Explanation struct {
 	Shortage *shortage.Shortage
 }
 
-// Search holds up to SearchMax addresses that a node has passed over for a client at one time.
+// Search describes the addresses that a node has passed over for a client at one time.
 type Search struct {
-	Time       time.Time
-	PassedOver []dhcp4.PassedOver
+	Time  time.Time
+	First dhcp4.PassedOver
+	Count int
 }
-
-// SearchMax is the maximum number of addresses in a Search.
-const SearchMax = 3
 
 // PoolUse is the usage of a pool, and whether it is open to the client.
 type PoolUse struct {

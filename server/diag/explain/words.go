@@ -27,11 +27,15 @@ const InUseTopic = "in use"
 
 // describe says which addresses were passed over, and why. It returns "" if there were none.
 func (s *Search) describe() string {
-	if len(s.PassedOver) == 0 {
+	if s.Count == 0 {
 		return ""
 	}
-	return "at " + s.Time.UTC().Format(time.DateTime) + " UTC, the node passed over an address for the " +
-		"client, because " + strings.Join(humanize.Each(s.PassedOver, dhcp4.PassedOver.Describe), ", and ")
+	text := "at " + s.Time.UTC().Format(time.DateTime) + " UTC, the node passed over an address for the " +
+		"client, because " + s.First.Describe()
+	if s.Count > 1 {
+		text += fmt.Sprintf("; it passed over %d in all", s.Count)
+	}
+	return text
 }
 
 // Reason explains the outcome for this particular client and link.
