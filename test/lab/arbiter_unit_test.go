@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -69,6 +70,14 @@ func TestArbiter_DNS(t *testing.T) {
 	pair.want(t, 0, "ticket", "ticket-0", "")
 	pair.race(t, 20)
 	pair.want(t, 1, "", "ticket", pair.stored)
+
+	t.Log("A check makes the server write, so that it fails on a full disk.")
+	before, err := os.ReadFile(dir + "/zone.jnl")
+	r.must(err)
+	pair.want(t, 0, pair.stored, pair.stored, pair.stored)
+	if after, _ := os.ReadFile(dir + "/zone.jnl"); bytes.Equal(after, before) {
+		t.Error("the journal of the zone is unchanged, want a new entry")
+	}
 
 	first := nodes[0]
 	for change, want := range map[string]string{
