@@ -40,8 +40,8 @@ type Options struct {
 	//
 	// If that server has no quorum and another one has, calls go to the other server, and streams that watch
 	// end with the code Unavailable, so that the caller resumes there. A change is never sent twice. Stale
-	// reads, TakeOver, and calls about the answering node, such as Explain, do not move. To address one node
-	// with all calls, list only that node.
+	// reads, and calls about the answering node, such as Explain, do not move. To address one node with all
+	// calls, list only that node.
 	Servers []string
 	// CA is the cluster's CA certificate in PEM format.
 	CA []byte

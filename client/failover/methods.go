@@ -23,7 +23,7 @@ func AboutOneNode() func(method string, req any) bool {
 	var currentLists sync.Map // the methods whose latest first page was not stale
 	return func(method string, req any) bool {
 		switch method {
-		case adminv1.ClusterService_TakeOver_FullMethodName, adminv1.ClusterService_ExamineNode_FullMethodName,
+		case adminv1.ClusterService_ExamineNode_FullMethodName,
 			adminv1.ClusterService_GetTraffic_FullMethodName, adminv1.ExplainService_Explain_FullMethodName,
 			adminv1.ClusterService_ListForeignServers_FullMethodName,
 			adminv1.CaptureService_CaptureMessages_FullMethodName:

@@ -15,8 +15,8 @@
 // A watch ends with UNAVAILABLE, as if its node had died. It does not move unnoticed, because alarms belong
 // to the node, and WatchLeases has no position.
 //
-// --stale, --node, "cluster take-over", "capture", "explain", "top", "node foreign-servers", and "node show"
-// without a name use the first node that answers.
+// --stale, --node, "capture", "explain", "top", "node foreign-servers", and "node show" without a name use
+// the first node that answers. "cluster take-over" does not, because a node that serves must refuse it.
 //
 // This package is a shell.
 package failover

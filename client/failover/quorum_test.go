@@ -215,7 +215,7 @@ func TestAboutOneNode(t *testing.T) {
 		s.want("b", read, &adminv1.ListLeasesRequest{Stale: true, PageToken: "2"})
 		s.want("a", read, &adminv1.ListLeasesRequest{Stale: true})
 		s.want("a", read, &adminv1.ListLeasesRequest{Stale: true, PageToken: "2"})
-		s.want("a", adminv1.ClusterService_TakeOver_FullMethodName, none())
+		s.want("b", adminv1.ClusterService_TakeOver_FullMethodName, none())
 		s.want("a", adminv1.ExplainService_Explain_FullMethodName, none())
 		s.want("a", adminv1.ClusterService_GetNode_FullMethodName, &adminv1.GetNodeRequest{})
 		s.want("b", adminv1.ClusterService_GetNode_FullMethodName, &adminv1.GetNodeRequest{Node: "a"})

@@ -35,7 +35,7 @@ func TestCommands_AboutOneNode(t *testing.T) {
 		"backup":            "create restore schedule verify",
 		"block":             "add delete list",
 		"check":             "cluster pools",
-		"cluster":           "advance-time forget-old remove status token transfer",
+		"cluster":           "advance-time forget-old remove status take-over token transfer",
 		"cluster authority": "add retire show",
 		"cluster recovery":  "confirm end",
 		"cluster upgrade":   "finalize run status wait",

@@ -109,7 +109,7 @@ until the other node can no longer take over automatically. Then a recovery begi
 		"begin a recovery in any case, because the absent nodes may have served alone")
 	c.Flags().BoolVar(&request.AfterRestart, "after-restart", false,
 		"below feature level 6: state that no lease is missing, although this node cannot prove it")
-	return invocation.AboutOneNode(c)
+	return c
 }
 
 // describeWait says what a take-over waits for.
