@@ -20,12 +20,9 @@ func (t *tickets) takeOver(ctx context.Context, attempt arbitration.Attempt) {
 	t.bidding.Lock()
 	defer t.bidding.Unlock()
 	n := t.n
-	terms := takeover.Terms{Automatic: true, Holds: func() bool {
-		leaving := n.restarts.stopping.Load() || n.drainCause(n.id) == storage.DrainForRemoval
-		return attempt.Holds(t.now(), t.leaderless(), t.inLog(), leaving)
-	}}
+	terms := takeover.Terms{Automatic: true, Holds: func() bool { return t.holds(attempt) }}
 	if _, err := n.taker.TakeOver(ctx, redundancy.TakeOverRequest{ValidateOnly: true}, terms); err != nil {
-		n.perMinute.Info("no automatic take-over", "error", err)
+		n.perMinute.Warn("no automatic take-over", "error", err, "remedy", "run dhcpctl status")
 		return
 	}
 	switch t.bid(ctx, attempt.Ticket) {
@@ -40,9 +37,30 @@ func (t *tickets) takeOver(ctx context.Context, attempt arbitration.Attempt) {
 	}
 }
 
-// bid tries to win a ticket.
+// holds is Attempt.Holds with the current facts.
+func (t *tickets) holds(attempt arbitration.Attempt) bool {
+	leaving := t.n.restarts.stopping.Load() || t.n.drainCause(t.n.id) == storage.DrainForRemoval
+	return attempt.Holds(t.now(), t.leaderless(), t.inLog(), leaving)
+}
+
+// mayTakeOver reports whether this node has no quorum, and can still take over by itself.
+func (t *tickets) mayTakeOver() bool {
+	f := t.facts()
+	judge := t.shown.Load()
+	if f.Quorum || !judge.MayWin(f) || !t.n.hasFollowed() {
+		return false
+	}
+	partner, _ := t.partner()
+	theirs, _ := t.n.mesh.TakeOverStatus(partner)
+	return theirs.GetClaim() == nil && t.holds(arbitration.Attempt{Ticket: f.Ticket, Deadline: judge.Deadline()})
+}
+
+// bid tries to win a ticket, or its successor.
 func (t *tickets) bid(ctx context.Context, ticket string) (verdict arbitration.Verdict) {
 	stored, err := t.arbiter.Swap(ctx, ticket, arbitration.Bid(ticket, t.n.id))
+	if err == nil && stored != ticket && arbitration.Continues(stored, ticket) {
+		stored, err = t.arbiter.Swap(ctx, stored, arbitration.Bid(stored, t.n.id))
+	}
 	if err != nil {
 		t.n.perMinute.Warn("the arbiter cannot decide about a take-over", "error", err,
 			"remedy", "repair the arbiter, and run dhcpctl cluster status")
@@ -67,8 +85,8 @@ func (t *tickets) takeOverByHand(ctx context.Context, request redundancy.TakeOve
 		}
 		if !wallclock.Sleep(ctx, min(result.Wait, arbitration.AskEvery)) {
 			return redundancy.TakeOverResult{}, fmt.Errorf("%w: %s may still take over automatically, and the "+
-				"arbiter does not decide: repeat the command in %v", storage.ErrRefused, t.otherName(),
-				result.Wait.Truncate(time.Second)+time.Second)
+				"arbiter does not decide: switch that node off, and repeat the command in %v", storage.ErrRefused,
+				t.otherName(), result.Wait.Truncate(time.Second)+time.Second)
 		}
 	}
 }
@@ -82,7 +100,7 @@ func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequ
 	case log.Ticket == "" || t.arbiter == nil:
 	case request.ValidateOnly:
 		stored, _, err := t.arbiter.Check(ctx)
-		if stored == log.Ticket && err == nil {
+		if arbitration.Continues(stored, log.Ticket) && err == nil {
 			stored = arbitration.Bid(log.Ticket, t.n.id)
 		}
 		verdict = arbitration.VerdictOf(t.n.id, log.Ticket, stored)
@@ -90,15 +108,15 @@ func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequ
 		verdict = t.bid(ctx, log.Ticket)
 	}
 	other := t.otherName()
-	byHand := arbitration.ByHand(log, verdict, t.leaderless(), other)
+	byHand := arbitration.ByHand(log, verdict, t.apart(), other)
 	terms := takeover.Terms{Doubt: byHand.Doubt, Lasting: byHand.Lasting}
 	if byHand.Wait == 0 && (log.Ticket != "" || t.arbiter != nil) { // The line may heal for a moment.
 		terms.Holds = func() bool {
 			now, counts := t.inLog(), verdict
-			if now.Ticket != log.Ticket {
+			if !arbitration.Continues(now.Ticket, log.Ticket) {
 				counts = arbitration.Unknown
 			}
-			return byHand.Covers(arbitration.ByHand(now, counts, t.leaderless(), other))
+			return byHand.Covers(arbitration.ByHand(now, counts, t.apart(), other))
 		}
 	}
 	request.ValidateOnly = request.ValidateOnly || byHand.Wait > 0
@@ -114,6 +132,18 @@ func (t *tickets) tryByHand(ctx context.Context, request redundancy.TakeOverRequ
 // leaderless returns the time since this node last followed or led, or since it started.
 func (t *tickets) leaderless() time.Duration {
 	return min(time.Since(t.started), time.Since(t.n.raft.LastContact()))
+}
+
+// apart returns the time since this node last had a leader, or any contact with a partner that could take
+// over. That partner's minute for asking has begun no later.
+func (t *tickets) apart() time.Duration {
+	apart := t.leaderless()
+	for _, m := range t.n.members.Others() {
+		if theirs, _ := t.n.mesh.TakeOverStatus(m.ID); !theirs.GetHalted() {
+			apart = min(apart, time.Since(t.n.mesh.Heard(m.ID)))
+		}
+	}
+	return apart
 }
 
 // inLog returns the tickets in this node's log. An unreadable entry may be one that withdraws the ticket.

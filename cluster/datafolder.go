@@ -50,7 +50,7 @@ func (n *Node) DiskTight() bool {
 }
 
 // dataFolder is the data folder of this node: its small files, the log and the snapshots. All fields but lost
-// are set by Open and constant afterwards.
+// and slowAt are set by Open and constant afterwards.
 type dataFolder struct {
 	*localNode
 	folder    *disk.Folder
@@ -63,6 +63,8 @@ type dataFolder struct {
 	snapshotter *snapshotter
 	space       *spaceMonitor // free disk space
 	lost        atomic.Bool   // the last result of folder.Lost
+
+	slowAt atomic.Pointer[time.Time] // the end of the last slow sync; nil: there was none
 }
 
 // measureDisk returns an error if the disk syncs so slowly that the cluster would lose its leader, unless
@@ -161,6 +163,8 @@ type spaceMonitor struct {
 	said  string     // the last warning about free space; empty if there is enough
 	// short is true while this node leads and most voters have too little free space for new bindings.
 	short bool
+	// lowAt is the last time at which low has returned true, and so at which other nodes may have been told.
+	lowAt time.Time
 }
 
 // update reads the free space, and warns operators when it crosses a threshold. If the disk hangs, update
@@ -254,7 +258,18 @@ func (s *spaceMonitor) refusesBindings() bool {
 func (s *spaceMonitor) low() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.isLow()
+	if !s.isLow() {
+		return false
+	}
+	s.lowAt = time.Now()
+	return true
+}
+
+// wasLowAfter reports whether low has returned true after a time.
+func (s *spaceMonitor) wasLowAfter(t time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.lowAt.IsZero() && s.lowAt.After(t)
 }
 
 // has reports whether the given number of bytes is free. It returns true if the free space is unknown.

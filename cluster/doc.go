@@ -42,6 +42,7 @@
 //	rejoin.go         rejoiner: makes a node that has lost data a new member
 //	halves.go         the take-over by half of the voters; one of two voters that stops
 //	tickets.go        the ticket for an automatic take-over; bids.go: the bids for it
+//	pairdisks.go      one of two voters whose disk is slow or full
 //	old.go            the search for nodes that this cluster has continued without
 //	restart.go        restarts: checks installed programs, and restarts one node at a time
 //	status.go         the cluster as this node sees it, and its lease history

@@ -68,6 +68,9 @@ func (c *memberChanges) abstains(id storage.NodeID) bool {
 // its vote again. Two restarts in quick succession then leave no gap.
 func (n *Node) returnVote(ctx context.Context) {
 	id := n.taker.Released()
+	if n.hasSlowDisk(id) { // It gets no vote.
+		return
+	}
 	for id != "" && n.InTouch() && !n.isHalted(id) && time.Since(n.health.Peer(id).LastContact) < aliveMax {
 		n.memberChanges.hurried.Store(true)
 		if n.members.Voters()[id] || !wallclock.Sleep(ctx, 20*time.Millisecond) {
@@ -199,9 +202,7 @@ func (n *Node) hasFollowed() bool {
 // judgedMembers returns the members for a take-over. It first waits until this node has called them for long
 // enough to know which of them are absent. A member that can only call this node is absent, too.
 func (n *Node) judgedMembers(ctx context.Context) (all []membership.Member, err error) {
-	failing := func(m storage.Node) bool {
-		return !n.mesh.Calls(m.ID) && time.Since(n.mesh.Heard(m.ID)) < aliveMax
-	}
+	failing := func(m storage.Node) bool { return n.mesh.MayAnswerSoon(m.ID) }
 	for began := time.Now(); !n.mesh.Settled(n.id) ||
 		time.Since(began) < aliveMax && slices.ContainsFunc(n.members.Others(), failing); {
 		if !wallclock.Sleep(ctx, 50*time.Millisecond) {
@@ -214,7 +215,7 @@ func (n *Node) judgedMembers(ctx context.Context) (all []membership.Member, err 
 	voters := n.fence.voters()
 	for _, node := range n.members.All() {
 		if !n.members.ToldRemoved(node.ID) { // The state of a node that has just started is outdated.
-			alive := node.ID == n.id || n.mesh.Calls(node.ID)
+			alive := node.ID == n.id || n.mesh.Calls(node.ID) && !n.isTooSlow(node.ID)
 			m := membership.Member{Node: node, Voter: voters[node.ID], Alive: alive, Halted: n.isHalted(node.ID)}
 			all = append(all, m)
 		}

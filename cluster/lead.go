@@ -184,6 +184,7 @@ func (l *leaderLoop) round(ctx context.Context) {
 	for _, id := range cluster.LeavingRaft() {
 		_ = n.memberChanges.removeServer(ctx, id)
 	}
+	n.judgeDisks(ctx, cluster)
 	l.promote(ctx, cluster, at)
 	n.data.space.setShort(cluster.MostDisksLow())
 	l.watchLag(cluster, at)

@@ -174,6 +174,7 @@ func Open(o Options) (n *Node, err error) {
 	n.data.store.OnWrite(func(took time.Duration) {
 		n.observer.Synced(took)
 		n.gauge.Synced(took)
+		n.data.noteSync(took)
 	})
 	undo = append(undo, n.data.store.Close)
 	listener, err := o.listen("tcp", o.Node.PeerListen)
@@ -230,7 +231,7 @@ func (n *Node) loadIdentity(o Options) error {
 		localNode: n.localNode, Fence: fence.New(), data: n.data, raft: n.raft, leader: n.leader,
 		members: n.members, peers: n.peers, rejoiner: n.rejoiner, removedBy: n.removedBy,
 	}
-	return errors.Join(n.fence.loadMarks(), n.loadMembers(), n.loadTaker(o.ServedElsewhere))
+	return errors.Join(n.fence.loadMarks(), n.loadMembers(), n.loadTaker(n.orLostVote(o.ServedElsewhere)))
 }
 
 // addParts creates the parts that depend on the members and on the free disk space.

@@ -67,6 +67,12 @@ func (t *tickets) withJudge(f func(*arbitration.Judge)) {
 
 func (t *tickets) now() time.Duration { return t.n.machineClock.Now().Boot }
 
+// noQuorumFor returns the time since this node last had a quorum.
+func (t *tickets) noQuorumFor() (d time.Duration) {
+	t.withJudge(func(j *arbitration.Judge) { d = t.now() - j.QuorumAt() })
+	return d
+}
+
 // run is the goroutine that takes the steps of the judge.
 func (t *tickets) run(ctx context.Context) error {
 	interval := t.n.timing.ReportInterval
@@ -98,6 +104,9 @@ func (t *tickets) step(ctx context.Context) bool {
 		return true
 	case arbitration.Issue:
 		return t.issue(ctx, facts.Ticket, judge.Report(facts.Now).Stored)
+	case arbitration.Renew:
+		t.renew(ctx, facts.Ticket)
+		return true
 	case arbitration.Withdraw:
 		return t.withdraw(ctx, facts.TookOver && facts.Automatic) == nil
 	case arbitration.Ask:
@@ -111,10 +120,10 @@ func (t *tickets) step(ctx context.Context) bool {
 func (t *tickets) facts() arbitration.Facts {
 	n := t.n
 	f := arbitration.Facts{Now: t.now(), HasArbiter: t.arbiter != nil, Ticket: n.ticket()}
+	f.Quorum = n.Leader() != "" && n.clusterClock.InTouch()
 	if !f.HasArbiter && f.Ticket == "" {
 		return f
 	}
-	f.Quorum = n.Leader() != "" && n.clusterClock.InTouch()
 	f.Leads = n.Leads() && n.Serving()
 	f.Detached = t.detached != nil && t.detached()
 	claim := n.taker.Claim()
@@ -126,6 +135,8 @@ func (t *tickets) facts() arbitration.Facts {
 	if !isPair {
 		return f
 	}
+	f.Hardy = n.replica.level() >= feature.HardyPairs
+	f.Contact = n.mesh.Mutual(partner)
 	if theirs, current := n.mesh.TakeOverStatus(partner); current && theirs != nil {
 		f.Partner = new(reportFromProto(theirs.GetArbiter()))
 		f.Claims = f.Claims || theirs.GetClaim() != nil
@@ -160,18 +171,37 @@ func (t *tickets) checked(ticket, stored string, fault membership.ArbiterFault, 
 // the state. issue reports whether it has committed another.
 func (t *tickets) issue(ctx context.Context, current, stored string) bool {
 	ticket := arbiter.NewTicket()
+	return t.store(ctx, current, stored, ticket) == ticket && t.commitTicket(ctx, ticket)
+}
+
+// renew replaces the ticket of the state with a successor. If an earlier attempt has left a successor in the
+// arbiter, renew commits that one.
+func (t *tickets) renew(ctx context.Context, current string) {
+	after := t.store(ctx, current, current, arbitration.Successor(current, arbiter.NewTicket()))
+	if arbitration.Continues(after, current) {
+		t.commitTicket(ctx, after)
+	}
+}
+
+// store swaps the value stored for ticket, and returns the arbiter's value, or "" after a fault.
+func (t *tickets) store(ctx context.Context, current, stored, ticket string) string {
 	after, err := t.arbiter.Swap(ctx, stored, ticket)
 	if err == nil && after == stored {
 		err = errors.New("it has kept its value after a correct swap")
 	}
 	if err != nil {
 		t.checked(current, stored, membership.ArbiterUnwritable, err)
-		return false
+		return ""
 	}
+	return after
+}
+
+// commitTicket commits a ticket that the arbiter holds, and reports whether it has.
+func (t *tickets) commitTicket(ctx context.Context, ticket string) bool {
 	t.issuing.Lock()
 	defer t.issuing.Unlock()
 	_, isPair := t.partner()
-	return isPair && after == ticket && t.commit(ctx, storage.SetTicket{Ticket: ticket}) == nil
+	return isPair && t.commit(ctx, storage.SetTicket{Ticket: ticket}) == nil
 }
 
 // withdraw commits that there is no ticket. After an automatic take-over, the entry records that too.
@@ -278,6 +308,7 @@ func (t *tickets) outlook(s *membership.Status) membership.Arbiter {
 		last = v.LastTakeOver()
 	})
 	out := arbitration.Outlook(s, ticket, reports)
+	out.Asks = t.mayTakeOver()
 	if last.Node != "" && s.Leader != "" && !own.ByHand {
 		out.TookOver = n.members.Name(last.Node)
 		out.TookOverAt = time.Unix(last.Wall, 0)

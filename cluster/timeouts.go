@@ -48,6 +48,15 @@ func (r *raftNode) stretch(heartbeat, election time.Duration) {
 	}
 }
 
+// stretch implements mesh.Options.Stretch. A node that takes over asks its partner for no vote, so it does
+// not wait for the partner's disk.
+func (n *Node) stretch(silence, ballot time.Duration) {
+	if partner, isPair := n.tickets.partner(); isPair && !n.taker.Admits(partner) {
+		ballot = min(ballot, n.mesh.Slack(n.id))
+	}
+	n.raft.stretch(n.timing.silence()+silence, ballot)
+}
+
 // hold keeps this node from beginning an election before its fence opens. The transport cannot do that for
 // the only voter, and each new term would hide a loss of data from the members that remember an older one.
 func (r *raftNode) hold(c *raft.Config) {

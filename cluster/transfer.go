@@ -212,7 +212,7 @@ func newMesh(n *Node) *mesh.Mesh {
 		Removed:  n.removedBy,
 		HandOver: n.resigner.handOver,
 		Stand:    n.inbox.Stand,
-		Stretch:  func(silence, ballot time.Duration) { n.raft.stretch(n.timing.silence()+silence, ballot) },
+		Stretch:  n.stretch,
 	})
 }
 

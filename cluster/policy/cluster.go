@@ -22,12 +22,14 @@ type Member struct {
 	// Node is the replicated record. A member that is only in Raft's configuration has just an ID and an
 	// address.
 	storage.Node
-	Self    bool // it is the leader; only Trouble, Findings, DiskLow and Applied apply below
+	Self    bool // it is the leader; only Trouble, Findings, Applied and the disk apply below
 	HasLog  bool // it is in Raft's configuration, with a vote or without
 	Voter   bool // it has a vote
 	Applied uint64
 	Trouble string // why it does not serve clients; empty if it does
 	DiskLow bool   // too little free space for new bindings
+	// DiskSlow is true if its syncs are so slow that it would cost a pair the quorum.
+	DiskSlow bool
 	// Deaf is true unless it has just acknowledged nearly all of the leader's log. Reports prove only that it
 	// can call the leader.
 	Deaf bool
@@ -54,6 +56,8 @@ type Cluster struct {
 	// Listening is the time for which the leader has been able to receive reports, in milliseconds: since its
 	// leadership began, or since its process was last paused.
 	Listening int64
+	// SparesFullDisk is true if a leader with room votes alone instead of with a partner whose disk is full.
+	SparesFullDisk bool
 }
 
 // Available reports whether a member is in contact and serves clients.

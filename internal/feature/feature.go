@@ -235,4 +235,7 @@ const (
 	// NamedHosts keeps the search for a free address away from the servers and gateways that the configuration
 	// names.
 	NamedHosts = 12
+	// HardyPairs lets a pair take the vote from a node with a full disk, replace its ticket every minute, and
+	// ask the arbiter for a minute after the last contact. Earlier releases rely on none of that happening.
+	HardyPairs = 12
 )

@@ -19,6 +19,8 @@ type Arbiter struct {
 	Checked time.Duration
 	// CanWin holds the members that would take over if the other failed now.
 	CanWin []storage.NodeID
+	// Asks is true if this node has no quorum, and can still take over by itself.
+	Asks bool
 	// Obstacle is a clause that says why the members cannot use an arbiter now; empty: they can.
 	Obstacle string
 	Problems []ArbiterProblem

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -26,6 +27,8 @@ const (
 
 	// careless answers that every swap has succeeded. It is not drawn, because it is safe only after a check.
 	careless = "careless"
+	// copied lets the machine see a copy of the store. It is not drawn, because it is safe only after a minute.
+	copied = "copied"
 
 	// These faults pass with the next swap that would change the value.
 	lostRequest  = "lost-request"
@@ -57,7 +60,7 @@ type store map[string]string
 // path is the way from one machine to the arbiter.
 type path struct {
 	fault string
-	own   store // while the fault is empty
+	own   store // while the fault is empty or copied
 	won   bool  // a bid of the machine has been stored since the last step reunite
 }
 
@@ -83,7 +86,7 @@ func (a *arbiter) step(args []string) error {
 		d, err := time.ParseDuration(strings.Join(args[1:], " "))
 		time.AfterFunc(d, a.repair)
 		return err
-	case !slices.Contains(slices.Concat(lastingFaults, passingFaults, []string{works, careless}), args[0]):
+	case !slices.Contains(slices.Concat(lastingFaults, passingFaults, []string{works, careless, copied}), args[0]):
 		return fmt.Errorf("%q is not a fault: see arbiter_test.go", args[0])
 	}
 	return a.w.each(args[1:], func(m *machine) error {
@@ -97,6 +100,9 @@ func (a *arbiter) setFault(m *machine, fault string) {
 	defer a.mu.Unlock()
 	a.paths[m].fault = fault
 	a.paths[m].own = store{}
+	if fault == copied {
+		maps.Copy(a.paths[m].own, a.shared)
+	}
 }
 
 func (a *arbiter) repair() {
@@ -163,7 +169,7 @@ func (c caller) answer(cluster, from, to string) (stored string, delay time.Dura
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p, values := c.paths[c.m], c.shared
-	if p.fault == empty {
+	if p.fault == empty || p.fault == copied {
 		values = p.own
 	}
 	swap := func() {

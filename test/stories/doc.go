@@ -11,6 +11,7 @@
 //	pair_test.go     the steps and the judge for a pair with an arbiter
 //	arbiter_test.go  the arbiter in memory, and its faults
 //	machine_test.go  machines, their disks and their processes
+//	disk_test.go     slow and full disks
 //	host_test.go     a machine as the host of package node
 //	network_test.go  TCP in memory
 //	site_test.go     the links and their configuration
@@ -31,16 +32,16 @@
 //
 // Limits: all clients are behind relay agents, so no answer to a probe has a hardware address. A client
 // answers no probe while it reboots. Leases last up to 140 s, so that the grace period of 11 s cannot hide a
-// wrong booking. Clocks are exact, no process is paused, and a write takes no time and survives a crash. A
-// cut holds in both directions, except in the worlds of pairs. A restore looks for old nodes only from its
-// first start on. No node holds a service address. DNS, bulk leasequery, event receivers, inventories and
+// wrong booking. Clocks are exact, no process is paused, and a write survives a crash. A write takes no time,
+// and a cut holds in both directions, except in the worlds of pairs. A restore looks for old nodes only from
+// its first start on. No node holds a service address. DNS, bulk leasequery, event receivers, inventories and
 // calls between admin ports use real sockets, so a story must not use them.
 //
 // # Pairs with an arbiter
 //
 // A third of the ordinary worlds of two nodes have an arbiter in memory. TestPairs draws shorter worlds that
-// have nothing else: three episodes of crashes, freezes, cuts in one or both directions, clean stops,
-// removals, stalled winners and take-overs by hand. One in six begins with an upgrade.
+// have nothing else: three episodes of crashes, freezes, cuts in one or both directions, slow and full
+// disks, clean stops, removals, stalled winners and take-overs by hand. One in six begins with an upgrade.
 //
 // For each machine, the arbiter can be down, hung, empty or read-only. It can lose a request or a reply,
 // answer late, and apply a swap twice or long after its call has failed. After a single failure, new clients

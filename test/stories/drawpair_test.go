@@ -30,7 +30,7 @@ func drawPair(seed uint64) string {
 	for range 3 {
 		a.Shuffle(2, func(i, j int) { a.nodes[i], a.nodes[j] = a.nodes[j], a.nodes[i] })
 		pick(a, a.loss, a.loss, a.pairTurmoil, a.pairTurmoil, a.pairTurmoil, a.flaps, a.flaps, a.byHand,
-			a.stalledWinner, a.cutStop, a.cutRemoval)()
+			a.stalledWinner, a.cutStop, a.cutRemoval, a.badDisk, a.badDisk, a.diskTurmoil, a.diskTurmoil)()
 		a.say("reunite")
 		a.say("served")
 	}
@@ -105,9 +105,41 @@ func (a *author) loss() {
 	a.moment()
 }
 
+// badDisk is a single slow or full disk, after which new clients must be served in time.
+func (a *author) badDisk() {
+	a.say("protected")
+	if a.oneIn(2) {
+		a.say("fill-disk", a.nodes[0])
+	} else {
+		a.say("slow-disk", pick(a, "1500ms", "2s", "4s"), a.nodes[0])
+		a.wait(10*time.Second, 12*time.Second)
+	}
+	a.say("served")
+	a.moment()
+	if a.oneIn(2) {
+		a.say(a.death(), a.nodes[0])
+		a.say("served")
+	}
+}
+
+// diskTurmoil lets one or both disks be slow or full, and then adds other faults.
+func (a *author) diskTurmoil() {
+	a.mayProtect()
+	for range 1 + a.IntN(2) {
+		victims := pick(a, a.nodes[:1], a.nodes[1:], a.nodes)
+		a.say(pick(a, "fill-disk", "slow-disk 400ms", "slow-disk 2s"), victims...)
+		a.moment()
+	}
+	a.overlap()
+}
+
 // pairTurmoil lets faults of the machines, the line and the arbiter overlap. A person may take over at the end.
 func (a *author) pairTurmoil() {
 	a.mayProtect()
+	a.overlap()
+}
+
+func (a *author) overlap() {
 	var off []string
 	for range 2 + a.IntN(5) {
 		if a.oneIn(2) {

@@ -39,7 +39,7 @@ func (p *process) host() node.Host {
 	}
 }
 
-// adapt replaces the clock, the network and the size of the disk, and makes votes and snapshots come sooner.
+// adapt replaces the clock, the network and the disk, and makes votes and snapshots come sooner.
 func (p *process) adapt(o cluster.Options) cluster.Options {
 	p.peer = p.m.w.net.listen(o.Node.PeerListen)
 	o.Listen = func(_, _ string) (net.Listener, error) { return p.peer, nil }
@@ -49,6 +49,7 @@ func (p *process) adapt(o cluster.Options) cluster.Options {
 	o.Timing = cluster.Timing{PromoteAfter: 3 * time.Second, DiskTest: -1, RoundTrip: o.Timing.RoundTrip}
 	o.LogLimits.Entries = 64
 	o.Space = p.m.space
+	o.DiskFault = p.m.sync
 	if w := p.m.w; w.arbiter != nil && w.level == 0 && !p.m.spare {
 		o.Arbiter = caller{w.arbiter, p.m, p.dead}
 		servedElsewhere := o.ServedElsewhere

@@ -34,6 +34,8 @@ type machine struct {
 	diskFull                atomic.Bool // other files leave too little space for new leases
 	frozen                  atomic.Bool
 
+	syncTime atomic.Int64 // the duration of each write to the log
+
 	stallAt atomic.Int32 // beforeClaim or beforeSave from the step stall to wake, otherwise 0
 	stallIn atomic.Int32 // the number of calls of stallIfDue until one stalls; 0: none does
 
@@ -156,6 +158,7 @@ func (m *machine) mend() {
 	m.losesReplies.Store(false)
 	m.unplugged.Store(false)
 	m.diskFull.Store(false)
+	m.syncTime.Store(0)
 	m.frozen.Store(false)
 	_ = syscall.Rmdir(m.blockedFile()) // It exists only after blockFile.
 }

@@ -163,6 +163,16 @@ func (m *machine) expectNoQuorum() error {
 	return nil
 }
 
+// expectAsking returns a step that requires that the status announces an automatic take-over, or does not.
+func expectAsking(want bool) func(*machine) error {
+	return func(m *machine) error {
+		if got := m.running.Load().Cluster().Status().Arbiter.Asks; got != want {
+			return fmt.Errorf("the status announces an automatic take-over: got %t, want %t", got, want)
+		}
+		return nil
+	}
+}
+
 func (m *machine) expectRecovery() error {
 	if !m.w.happens(time.Second, m.recovers) {
 		return errors.New("no recovery has begun")
@@ -208,6 +218,19 @@ func (m *machine) cutWhenAlone() error {
 	}
 	m.w.net.cut(m.settings.PeerListen.String())
 	return nil
+}
+
+// crashAtRenewal cuts the power when the arbiter has got the next ticket, before the leader learns of that.
+func (m *machine) crashAtRenewal() error {
+	s := m.running.Load().Cluster().Status()
+	var ticket string
+	m.running.Load().Cluster().Read(func(v storage.View) { ticket = v.Ticket() })
+	for end := m.w.now() + pairPatience; m.w.arbiter.holds(s.ClusterID, ticket); pass(m.w.net.delay / 2) {
+		if m.w.now() > end {
+			return errors.New("the ticket stays the same")
+		}
+	}
+	return m.crash()
 }
 
 // tryTakeOver gives the command once, and accepts a refusal. If a recovery begins, and the partner may have

@@ -29,7 +29,8 @@ import (
 //	empty       there are no clients, except those that later steps switch on
 //	wait 2s
 //	cut n1 n2   separates these machines from the others, but not from the clients
-//	mend        ends all cuts, and the faults lose-replies, unplug, freeze, block-file and fill-disk
+//	mend        ends all cuts, and the faults lose-replies, unplug, freeze, block-file, fill-disk and
+//	            slow-disk
 //	settle      waits until the cluster is healthy
 //	newcomer    a new client must get an address
 //	reuse       waits until some address has changed hands
@@ -96,6 +97,8 @@ import (
 //	arbiter returns 9s  all these faults end after this time
 //	arbiter erased      the arbiter loses its value
 //	block n1 n2         drops the connections that n1 makes to n2, until mend
+//	slow-disk 2s n1     each write to the log of these machines takes this time, until mend
+//	votes-alone n1      within 20 s, this node is the only voter, and it remains so for 10 s
 //	stall n1            after its next win, the node does not go on with its take-over until wake n1
 //	upgrade, finalize   nodes start with the newest level from now on; the operator raises the cluster's level
 //	reunite             ends all faults, starts or replaces the nodes that are down, and waits for open pools
@@ -122,7 +125,8 @@ var machineSteps = map[string]func(*machine) error{
 	"unplug":           func(m *machine) error { m.unplugged.Store(true); return nil }, // from the clients
 	"isolate":          (*machine).isolate,
 	"silent":           (*machine).expectSilence,
-	"fill-disk":        func(m *machine) error { m.diskFull.Store(true); return nil },
+	"fill-disk":        (*machine).fillDisk,
+	"votes-alone":      (*machine).expectOnlyVoter,
 	"block-file":       (*machine).blockFile,
 	"lead":             (*machine).lead,
 	"drain":            func(m *machine) error { return m.drain(true) },
@@ -141,10 +145,13 @@ var machineSteps = map[string]func(*machine) error{
 	"wake":             func(m *machine) error { m.stallAt.Store(0); return nil },
 	"ask-removal":      (*machine).askRemoval,
 	"cut-when-alone":   (*machine).cutWhenAlone,
+	"crash-at-renewal": (*machine).crashAtRenewal,
 	"try-take-over":    (*machine).tryTakeOver,
 	"quick-take-over":  (*machine).takeOverAtOnce,
 	"wins":             (*machine).expectWin,
 	"lacks-quorum":     (*machine).expectNoQuorum,
+	"asks":             expectAsking(true),
+	"asks-no-more":     expectAsking(false),
 	"recovers":         (*machine).expectRecovery,
 }
 
@@ -320,6 +327,8 @@ func (w *world) step(verb string, args []string) (err error) {
 		return w.failoverStep(verb, args)
 	case "block":
 		return w.block(args)
+	case "slow-disk":
+		return w.slowDisks(args)
 	case "arbiter":
 		return w.arbiter.step(args)
 	case "served", "protected", "warned", "no-take-over", "reunite", "upgrade", "finalize":

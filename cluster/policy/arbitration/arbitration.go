@@ -6,6 +6,7 @@
 //
 //	arbitration.go  what a node does next
 //	ticket.go       the tickets in a log, and what a stored value means for a take-over
+//	disks.go        when a partner with a slow disk counts as absent
 //	outlook.go      whether the pair survives the loss of either node
 //
 // This package is pure.
@@ -24,9 +25,9 @@ const (
 	leaderAsksAfter   = 3 * time.Second
 	followerAsksAfter = 5 * time.Second
 	detachedAsksAfter = 8 * time.Second
-	// asksFor is the time after the loss of the quorum at which an automatic take-over ends.
+	// asksFor is the time after the last contact with the partner at which an automatic take-over ends.
 	asksFor = 60 * time.Second
-	// OutlastFor is the time without a leader after which the other node cannot take over by itself any more.
+	// OutlastFor is the time without any contact after which the other node cannot take over by itself.
 	OutlastFor = asksFor + 15*time.Second
 
 	// A node checks the arbiter at checkEvery, or at retryEvery while something is wrong.
@@ -46,6 +47,10 @@ type Facts struct {
 	Detached   bool // all interfaces that serve clients are down
 	// Pair is true if this node and one other vote, and the feature level has tickets.
 	Pair bool
+	// Hardy is true from feature.HardyPairs on.
+	Hardy bool
+	// Contact is true if this node has just heard the partner, and the partner says that it hears this node.
+	Contact bool
 	// Claims is true from the beginning of a take-over or a clean stop of either node until both vote again.
 	Claims bool
 	// TookOver is true if this node is the only voter after its take-over, and Automatic if no person began it.
@@ -69,7 +74,7 @@ type Report struct {
 
 // canWin reports whether the node has found that it can swap ticket.
 func (r *Report) canWin(ticket string) bool {
-	return r.covers(ticket) && r.Fault == 0 && r.Stored == ticket && ticket != ""
+	return r.covers(ticket) && r.Fault == 0 && Continues(r.Stored, ticket) && ticket != ""
 }
 
 func (r *Report) covers(ticket string) bool { return r.Checked && r.Ticket == ticket }
@@ -82,6 +87,7 @@ const (
 	Rest     Step = iota
 	Check         // try the arbiter, and call Checked
 	Issue         // store a new ticket, and then commit it; after a fault, call Checked
+	Renew         // swap the ticket for a successor, and then commit that; after a fault, call Checked
 	Withdraw      // commit that there is no ticket
 	Ask           // bid for the ticket, call Asked, and take over after a win
 	Spoil         // bid for the ticket and call Asked, so that the other node cannot win it any more
@@ -91,6 +97,7 @@ const (
 type Judge struct {
 	quorate, hadQuorum, led bool
 	quorumAt                time.Duration // when it last had a quorum
+	contactAt               time.Duration // when it last had a quorum, or a contact before the Deadline
 
 	report           Report
 	checkedAt, dueAt time.Duration
@@ -98,6 +105,10 @@ type Judge struct {
 	// replaceAt is the earliest time for replacing the ticket, so that an arbiter that forgets each ticket
 	// cannot flood the log.
 	replaceAt time.Duration
+	// ticket is that of the state, and renewAt the time at which it gets a successor. A partner that reads a
+	// copy of the arbiter then misses the successor.
+	ticket  string
+	renewAt time.Duration
 
 	decided string // a ticket that the arbiter no longer holds
 	lost    string // a ticket that this node cannot win
@@ -106,15 +117,7 @@ type Judge struct {
 
 // Next returns the next step. Call it again after each step, until it returns Rest.
 func (j *Judge) Next(f Facts) Step {
-	if f.Quorum {
-		if !j.quorate {
-			j.dueAt = f.Now // A bid may have changed the arbiter.
-		}
-		j.hadQuorum = true
-		j.led = f.Leads
-		j.quorumAt = f.Now
-	}
-	j.quorate = f.Quorum
+	j.observe(f)
 	switch {
 	case j.asks(f):
 		j.askAt = f.Now + AskEvery
@@ -129,6 +132,34 @@ func (j *Judge) Next(f Facts) Step {
 	return j.asLeader(f)
 }
 
+// observe records the times that the rules count from.
+func (j *Judge) observe(f Facts) {
+	if f.Quorum {
+		if !j.quorate && j.report.Fault == 0 {
+			j.dueAt = f.Now // A bid may have changed the arbiter.
+		}
+		j.hadQuorum = true
+		j.led = f.Leads
+		j.quorumAt = f.Now
+	}
+	j.quorate = f.Quorum
+	// After the deadline, a person may have taken over on the partner, so only a quorum begins a new minute.
+	if f.Quorum || f.Hardy && f.Contact && f.Now <= j.Deadline() {
+		j.contactAt = f.Now
+	}
+	if f.Ticket != j.ticket {
+		j.ticket = f.Ticket
+		j.renewAt = f.Now + checkEvery
+	}
+}
+
+// MayWin reports whether the node asks the arbiter if it has no quorum, and has last found a value there.
+func (j *Judge) MayWin(f Facts) bool { return j.mayAsk(f) && j.report.Stored != "" }
+
+func (j *Judge) mayAsk(f Facts) bool {
+	return f.HasArbiter && f.Pair && j.hadQuorum && f.Ticket != "" && f.Ticket != j.lost && f.Now <= j.Deadline()
+}
+
 func (j *Judge) asks(f Facts) bool {
 	after := followerAsksAfter
 	switch {
@@ -137,19 +168,22 @@ func (j *Judge) asks(f Facts) bool {
 	case j.led:
 		after = leaderAsksAfter
 	}
-	return f.HasArbiter && f.Pair && j.hadQuorum && f.Ticket != "" && f.Ticket != j.lost &&
-		f.Now >= max(j.quorumAt+after, j.askAt) && f.Now <= j.Deadline()
+	return j.mayAsk(f) && f.Now >= max(j.quorumAt+after, j.askAt)
 }
 
-// Deadline returns the time at which an automatic take-over ends.
-func (j *Judge) Deadline() time.Duration { return j.quorumAt + asksFor }
+// QuorumAt returns the time at which the node last had a quorum.
+func (j *Judge) QuorumAt() time.Duration { return j.quorumAt }
 
-// checks reports whether a check is due. A node that is about to ask does not occupy the arbiter.
+// Deadline returns the time at which an automatic take-over ends.
+func (j *Judge) Deadline() time.Duration { return j.contactAt + asksFor }
+
+// checks reports whether a check is due. A node that is about to ask does not occupy the arbiter. Nothing
+// shortens the pause after a failed check, because systemd gives up an automount that fails too often.
 func (j *Judge) checks(f Facts) bool {
 	if !f.Quorum && j.hadQuorum && f.Now < j.quorumAt+retryEvery {
 		return false
 	}
-	return f.Now >= j.dueAt || !j.report.covers(f.Ticket)
+	return f.Now >= j.dueAt || j.report.Fault == 0 && !j.report.covers(f.Ticket)
 }
 
 // afterTakeOver ends the ticket, as soon as the other node cannot win it.
@@ -174,7 +208,13 @@ func (j *Judge) asLeader(f Facts) Step {
 	switch {
 	case !wanted && f.Ticket != "":
 		return Withdraw
-	case !wanted || f.Partner == nil || j.report.canWin(f.Ticket):
+	case !wanted || f.Partner == nil:
+		return Rest
+	case j.report.canWin(f.Ticket) && f.Hardy && f.Now >= j.renewAt:
+		j.renewAt = f.Now + checkEvery
+		j.dueAt = f.Now
+		return Renew
+	case j.report.canWin(f.Ticket):
 		return Rest
 	case j.mayIssue && (f.Ticket == "" || f.Now >= j.replaceAt):
 		j.mayIssue = false
@@ -186,7 +226,7 @@ func (j *Judge) asLeader(f Facts) Step {
 	return Rest
 }
 
-// Checked records the result of a Check, or the fault of an Issue.
+// Checked records the result of a Check, or the fault of an Issue or a Renew.
 func (j *Judge) Checked(now time.Duration, r Report) {
 	r.HasArbiter = true
 	r.Checked = true
@@ -196,6 +236,9 @@ func (j *Judge) Checked(now time.Duration, r Report) {
 	j.dueAt = now + retryEvery
 	if r.canWin(r.Ticket) {
 		j.dueAt = now + checkEvery
+	}
+	if r.Fault == membership.ArbiterUnwritable { // Only a new value proves the repair.
+		j.renewAt = now
 	}
 	if j.quorate && r.canWin(j.lost) { // The other value came from a wrong arbiter.
 		j.lost = ""
@@ -216,7 +259,7 @@ func (j *Judge) Asked(self storage.NodeID, ticket, stored string) Verdict {
 	if verdict != Unknown {
 		j.decided = ticket
 	}
-	if verdict != Won && stored != "" && stored != ticket {
+	if verdict != Won && stored != "" && !Continues(stored, ticket) {
 		j.lost = ticket
 	}
 	return verdict

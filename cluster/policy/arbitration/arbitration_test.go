@@ -189,3 +189,111 @@ func TestNext_AfterATakeOver(t *testing.T) {
 		})
 	}
 }
+
+func TestNext_TheMinuteBeginsAtTheLastContact(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		hardy    bool
+		contacts []time.Duration // in seconds
+		want     time.Duration
+	}{
+		{"no contact", true, nil, 60},
+		{"a slow partner", true, []time.Duration{50, 100}, 160},
+		{"a partner that returns too late", true, []time.Duration{50, 111}, 110},
+		{"before the upgrade is finalized", false, []time.Duration{50}, 60},
+	} {
+		j := checked(whole(true), sees(ticket, 0))
+		for _, at := range test.contacts {
+			f := cutOff(at * time.Second)
+			f.Hardy = test.hardy
+			f.Contact = true
+			j.Next(f)
+		}
+		end := test.want * time.Second
+		if j.Deadline() != end || !j.MayWin(cutOff(end)) || j.MayWin(cutOff(end+1)) {
+			t.Errorf("%s: got the deadline %v, want that the node asks until %v", test.name, j.Deadline(), end)
+		}
+	}
+}
+
+func TestNext_NothingShortensThePauseAfterAFailedCheck(t *testing.T) {
+	j := checked(Facts{HasArbiter: true}, &Report{Fault: membership.ArbiterFails})
+	wantStep(t, j, cutOff(time.Second), Rest) // The node has applied the ticket.
+	f := whole(false)
+	f.Now = 10*time.Second - 1
+	wantStep(t, j, f, Rest)
+	f.Now++
+	wantStep(t, j, f, Check)
+}
+
+func TestNext_TheLeaderRenewsTheTicket(t *testing.T) {
+	for _, test := range []struct {
+		name         string
+		leads, hardy bool
+		stored       string
+		after        time.Duration
+		want         Step
+	}{
+		{"too early", true, true, ticket, time.Minute - 1, Rest},
+		{"after a minute", true, true, ticket, time.Minute, Renew},
+		{"a successor is not committed", true, true, Successor(ticket, "next"), time.Minute, Renew},
+		{"a bid gets no successor", true, true, Bid(ticket, "it"), time.Minute, Issue},
+		{"a follower", false, true, ticket, time.Minute, Rest},
+		{"before the upgrade is finalized", true, false, ticket, time.Minute, Rest},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			f := whole(test.leads)
+			f.Hardy = test.hardy
+			j := checked(f, sees(ticket, 0))
+			f.Now = test.after
+			j.Checked(f.Now, *sees(test.stored, 0))
+			wantStep(t, j, f, test.want)
+		})
+	}
+}
+
+func TestSuccessor_SharesOneWinnerWithItsPredecessor(t *testing.T) {
+	next := Successor(ticket, "aaaa")
+	third := Successor(next, "bbbb")
+	for _, test := range []struct {
+		ticket, stored string
+		want           Verdict
+	}{
+		{ticket, Bid(next, "me"), Won},
+		{ticket, Bid(next, "it"), Lost},
+		{next, Bid(third, "me"), Won},
+		{ticket, next, Unknown},
+		{ticket, Bid(third, "me"), Unknown},
+		{next, Bid(ticket, "me"), Unknown}, // a copy of the arbiter
+		{next, Bid(Successor(ticket, "cccc"), "me"), Unknown},
+	} {
+		if got := VerdictOf("me", test.ticket, test.stored); got != test.want {
+			t.Errorf("%+v: got the verdict %d", test, got)
+		}
+	}
+	log := Log{Ticket: ticket}
+	if !log.Add(next, false).Has(ticket) || !log.Add(next, true).Has(ticket) {
+		t.Error("the entry of a successor voids a win, want that the win counts")
+	}
+	if log.Add("", false).Add(next, false).Has(ticket) {
+		t.Error("a successor hides a withdrawal, want that no win counts")
+	}
+}
+
+func TestDisks_PartnerAbsent(t *testing.T) {
+	const s = time.Second
+	for name, test := range map[string]struct {
+		disks Disks
+		want  bool
+	}{
+		"only the partner is slow":     {Disks{NoQuorumFor: 3 * s, PartnerSlow: true, FastFor: 10 * s}, true},
+		"there has just been a quorum": {Disks{NoQuorumFor: 3*s - 1, PartnerSlow: true, FastFor: 10 * s}, false},
+		"neither is slow":              {Disks{NoQuorumFor: 9 * s, FastFor: 10 * s}, false},
+		"both are slow":                {Disks{NoQuorumFor: 9 * s, PartnerSlow: true}, false},
+		"the array has just recovered": {Disks{NoQuorumFor: 9 * s, PartnerSlow: true, FastFor: 10*s - 1}, false},
+	} {
+		if got := test.disks.PartnerAbsent(); got != test.want {
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
+		}
+	}
+}

@@ -40,11 +40,12 @@ func Outlook(s *membership.Status, ticket string, reports map[storage.NodeID]Rep
 		if !known || !m.Alive || len(members) != 2 || !r.HasArbiter && m.Node.Level < feature.Tickets {
 			continue
 		}
-		if whole && r.canWin(ticket) {
+		checked := r.standsFor(ticket)
+		if whole && r.canWin(checked) {
 			out.CanWin = append(out.CanWin, m.Node.ID)
 		}
 		out.Checked = max(out.Checked, r.Age)
-		if fault := r.faultFor(ticket, whole); fault != 0 {
+		if fault := r.faultFor(checked, whole); fault != 0 {
 			problem := membership.ArbiterProblem{Node: m.Node.Name, Fault: fault, Detail: shortLine(r.Detail)}
 			out.Problems = append(out.Problems, problem)
 		}
@@ -67,6 +68,8 @@ func obstacle(s *membership.Status, members []membership.Member) string {
 			return m.Node.Name + " is not responding"
 		case m.Halted:
 			return m.Node.Name + " does not serve"
+		case !m.Voter && m.DiskLow:
+			return m.Node.Name + " has no vote while its disk is nearly full"
 		case !m.Voter:
 			return m.Node.Name + " has no vote yet"
 		case m.Node.Witness:
@@ -82,12 +85,21 @@ func obstacle(s *membership.Status, members []membership.Member) string {
 	return ""
 }
 
+// standsFor returns the ticket by which a report is judged. Reports and the log travel separately, so a
+// report may be one successor behind or ahead for a moment, which must not make the status flicker.
+func (r *Report) standsFor(ticket string) string {
+	if Continues(ticket, r.Ticket) || Continues(r.Ticket, ticket) {
+		return r.Ticket
+	}
+	return ticket
+}
+
 // faultFor returns the fault of a node. Outside a whole pair, the arbiter need not hold the ticket.
 func (r *Report) faultFor(ticket string, whole bool) membership.ArbiterFault {
 	switch {
 	case !r.HasArbiter:
 		return membership.NoArbiter
-	case r.Fault == 0 && whole && ticket != "" && r.covers(ticket) && r.Stored != ticket:
+	case r.Fault == 0 && whole && ticket != "" && r.covers(ticket) && !Continues(r.Stored, ticket):
 		return membership.OtherTicket
 	}
 	return r.Fault

@@ -42,6 +42,14 @@ func TestOutlook_SaysWhoCanWinOrWhyNot(t *testing.T) {
 		"a new ticket":   {func(c *outlookCase) { c.n2.Ticket = "s" }, "false [a] [] the nodes are still agreeing on a ticket"},
 		"a stopped node": {func(c *outlookCase) { c.Members[1].Alive = false }, "false [] [] n2 is not responding"},
 		"a learner":      {func(c *outlookCase) { c.Members[1].Voter, c.n2.Stored = false, "" }, "false [] [] n2 has no vote yet"},
+		"a successor":    {func(c *outlookCase) { c.ticket = "tu" }, "true [a b] [] "},
+		"a copy": {func(c *outlookCase) {
+			c.ticket, c.n1.Ticket, c.n1.Stored, c.n2.Ticket = "tu", "tu", "tu", "tu"
+		}, "false [a] [{n2 other_ticket }] "},
+		"a full disk": {
+			func(c *outlookCase) { c.Members[1].Voter, c.Members[1].DiskLow = false, true },
+			"false [] [] n2 has no vote while its disk is nearly full",
+		},
 		"an older release": {func(c *outlookCase) {
 			c.Level, c.Members[1].Node.Level, c.n2, c.ticket = feature.Tickets-1, feature.Tickets-1, arbitration.Report{}, ""
 		}, "false [] [] the upgrade is not finalized"},

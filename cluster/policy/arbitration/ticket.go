@@ -16,6 +16,21 @@ func Bidder(stored string) storage.NodeID {
 	return storage.NodeID(node)
 }
 
+// Successor returns a ticket that replaces ticket while the pair is healthy. random is a value that has never
+// been used, and all such values have the same length. The successor begins with the end of its predecessor.
+//
+// The arbiter gets a successor only in exchange for its predecessor, so both tickets together have one
+// winner. A node can therefore bid for either, and a failure during the exchange does no harm.
+func Successor(ticket, random string) string {
+	return ticket[max(0, len(ticket)-len(random)):] + random
+}
+
+// Continues reports whether value is ticket, or a successor of ticket.
+func Continues(value, ticket string) bool {
+	half := len(value) / 2
+	return value == ticket || half > 0 && Bidder(value) == "" && strings.HasSuffix(ticket, value[:half])
+}
+
 // Verdict is the meaning of a stored value for one node and one ticket.
 type Verdict uint8
 
@@ -29,6 +44,9 @@ const (
 
 // VerdictOf returns the meaning of the value that the arbiter holds after a bid of the node self.
 func VerdictOf(self storage.NodeID, ticket, stored string) Verdict {
+	if won, _, _ := strings.Cut(stored, "-"); Continues(won, ticket) {
+		ticket = won
+	}
 	switch {
 	case stored == Bid(ticket, self):
 		return Won
@@ -49,6 +67,9 @@ type Log struct {
 
 // Add returns the log after a further entry that sets ticket.
 func (l Log) Add(ticket string, committed bool) Log {
+	if !committed && ticket != "" && Continues(ticket, l.Ticket) { // A bid covers both tickets.
+		return l
+	}
 	if ticket != "" || committed {
 		l.Ticket = ticket
 	}
@@ -56,8 +77,9 @@ func (l Log) Add(ticket string, committed bool) Log {
 	return l
 }
 
-// Has reports whether a win of ticket counts. A later entry voids it, even if that entry is not applied yet.
-func (l Log) Has(ticket string) bool { return l.Ticket == ticket && !l.Open }
+// Has reports whether a win of ticket counts. A later entry voids it, even if that entry is not applied yet,
+// unless that entry has the successor of ticket.
+func (l Log) Has(ticket string) bool { return Continues(l.Ticket, ticket) && !l.Open }
 
 // Attempt is one automatic take-over.
 type Attempt struct {
@@ -70,7 +92,7 @@ type Attempt struct {
 const leaderSilentFor = time.Second
 
 // Holds reports whether a node may bid, and whether it may go on with its take-over after a win. leaderless
-// is as in ByHand, and leaving is true if the node is stopping or being removed.
+// is the time since the node last had a leader, and leaving is true if the node is stopping or being removed.
 func (a Attempt) Holds(now, leaderless time.Duration, log Log, leaving bool) bool {
 	return log.Has(a.Ticket) && !leaving && leaderless >= leaderSilentFor && now <= a.Deadline
 }
@@ -87,9 +109,9 @@ func (t Terms) Covers(later Terms) bool {
 	return later.Wait == 0 && (later.Doubt == "" || t.Doubt != "")
 }
 
-// ByHand returns the terms after a bid for the ticket of log. leaderless is the time since this node last had
-// a leader, or since it started, and other is the name of the other node.
-func ByHand(log Log, verdict Verdict, leaderless time.Duration, other string) Terms {
+// ByHand returns the terms after a bid for the ticket of log. apart is the time since this node last had a
+// leader or any contact with the other node, or since it started. other is the name of the other node.
+func ByHand(log Log, verdict Verdict, apart time.Duration, other string) Terms {
 	switch {
 	case log.Ticket == "", verdict == Won && !log.Open:
 		return Terms{}
@@ -100,7 +122,7 @@ func ByHand(log Log, verdict Verdict, leaderless time.Duration, other string) Te
 		}
 	}
 	return Terms{
-		Wait:  max(0, OutlastFor-leaderless),
+		Wait:  max(0, OutlastFor-apart),
 		Doubt: "the arbiter cannot rule out that " + other + " has taken over automatically",
 	}
 }

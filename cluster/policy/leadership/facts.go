@@ -143,6 +143,12 @@ func (c *Contact) Answers(now time.Time) bool {
 	return now.Sub(c.Called) < Fresh && c.FailingSince.IsZero()
 }
 
+// MayAnswerSoon reports whether the member calls this node, and has not answered calls for only a short time
+// since its last answer or its return.
+func (c *Contact) MayAnswerSoon(now time.Time) bool {
+	return !c.Answers(now) && now.Sub(later(c.Called, c.Resumed)) < Lasting
+}
+
 // linked reports whether calls succeed in both directions.
 func (c *Contact) linked(now time.Time) bool { return c.Answers(now) && now.Sub(c.CalledBy) < Fresh }
 

@@ -137,10 +137,13 @@ func remedyWithoutQuorum(st *membership.Status) string {
 	}
 	plan, _ := site.TakeOver()
 	other := humanize.List(site.Names(plan.Absent), "and")
-	first := "an automatic take-over needs up to 10 s. If the quorum stays lost, start "
-	if len(st.Arbiter.Problems) > 0 {
+	first := "this node cannot take over automatically any more. Start "
+	switch {
+	case len(st.Arbiter.Problems) > 0:
 		first = "this node does not take over automatically, because " +
 			describeProblems(st.Arbiter.Problems, false) + ". Start "
+	case st.Arbiter.Asks:
+		first = "an automatic take-over needs up to 10 s. If the quorum stays lost, start "
 	}
 	return first + other + ", or repair the connection between the nodes. " + other + " may be serving alone, " +
 		"so run dhcpctl cluster take-over here only if " + other + " is switched off"

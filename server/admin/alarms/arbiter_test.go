@@ -64,3 +64,14 @@ func TestArbiterAlarm_IsSteady(t *testing.T) {
 		})
 	}
 }
+
+func TestRemedy_AnnouncesATakeOverOnlyWhileItIsPossible(t *testing.T) {
+	for asks, want := range map[bool]string{true: "needs up to 10 s", false: "cannot take over automatically"} {
+		st := pairIn('d')
+		st.LossesBearable = -1
+		st.Arbiter.Asks = asks
+		if got := remedyWithoutQuorum(st); !strings.Contains(got, want) {
+			t.Errorf("asks is %t: got %q, want %q", asks, got, want)
+		}
+	}
+}
