@@ -19,6 +19,8 @@ type guest struct {
 	addr   string
 	user   int // the number of the user port67
 	remote *rpc.Client
+	// setLink sets the machine's port on the switch up or down.
+	setLink func(state string)
 }
 
 func check(t *testing.T, err error) {
@@ -49,6 +51,10 @@ func startGuests(t *testing.T, l *Lab, files map[string]string) (guests []*guest
 	check(t, err)
 	for i := range 3 {
 		g := &guest{t: t, addr: fmt.Sprintf("10.67.0.6%d", i), user: 990 + i}
+		g.setLink = func(state string) {
+			_, err := h.Exec(ctx, "ip", "link", "set", fmt.Sprint("tap", i), state)
+			check(t, err)
+		}
 		args := strings.Fields(fmt.Sprintf("-accel tcg -m 768 -nodefaults -display none -serial stdio -no-reboot "+
 			"-netdev tap,id=n,ifname=tap%d,script=no,downscript=no -kernel %s/kernel -initrd %[2]s/initrd "+
 			"-device virtio-net-pci,netdev=n,romfile=,mac=02:67:00:00:00:6%[1]d -append", i, image))

@@ -53,7 +53,7 @@ END`, g.user, g.addr))
 	t.Run("one node", func(t *testing.T) {
 		t.Run("NFS", func(t *testing.T) {
 			t.Parallel()
-			guests[1].in(t).playNodeOnShare(nfs, "nfsv4", nfsLine)
+			guests[1].in(t).playNodeOnShare(nfs, "nfsv3", nfsLine)
 		})
 		t.Run("SMB", func(t *testing.T) {
 			t.Parallel()
@@ -67,7 +67,7 @@ END`, g.user, g.addr))
 
 // The beginnings of lines in /etc/fstab. Without cached attributes, every look at a hung mount blocks.
 const (
-	nfsLine = "10.67.0.60:/port67 /mnt/port67/share nfs actimeo=0,"
+	nfsLine = "10.67.0.60:/srv/port67 /mnt/port67/share nfs vers=3,nolock,actimeo=0,"
 	smbLine = "//10.67.0.58/port67 /mnt/port67/share cifs credentials=/etc/smb.secret,uid=port67,"
 )
 
@@ -89,7 +89,7 @@ func (g *guest) playNodeOnShare(server fileServer, module, line string) {
 	g.types("port67d init; systemctl start port67")
 	g.automounts(line)
 	t.Log("The running node mounts the share, and writes to it.")
-	g.sees("sleep 5; cat /proc/mounts", `share (nfs4|cifs)`)
+	g.sees("sleep 5; cat /proc/mounts", `share (nfs|cifs)`)
 	const changed = "$(stat -c %y /mnt/port67/share/arbiter)"
 	g.sees(`before=`+changed+`; sleep 15; [ "$before" != "`+changed+`" ] && echo written`, `written`)
 	g.sees("port67d check", `^\S+: good`)
@@ -112,7 +112,7 @@ func playPairOnShare(first, second *guest) {
 	const values = "sleep 2; ls /mnt/port67/share/arbiter | grep $(cat /var/lib/port67/cluster-id).value"
 	nodes := []*guest{first, second}
 	for _, g := range nodes {
-		g.types("modprobe nfsv4; sed -i /^arbiter/d /etc/port67/node.yaml; rm /etc/fstab")
+		g.types("modprobe nfsv3; sed -i /^arbiter/d /etc/port67/node.yaml; rm /etc/fstab")
 	}
 	first.types("port67d init; systemctl start port67")
 	second.types(first.sees("dhcpctl cluster token", `port67d join .*`) + "; systemctl start port67")

@@ -38,7 +38,7 @@ func TestArbiter_Shares(t *testing.T) {
 	for _, s := range []shareTrial{
 		{"SMB 3.1.1", smb + "3.1.1", samba, true},
 		{"NFS 4.2", "-t nfs 10.67.0.60:/port67 -o vers=4.2", nfs, true},
-		{"NFS 3", "-t nfs 10.67.0.60:/srv/plain -o vers=3,nolock", nfs, true},
+		{"NFS 3", "-t nfs 10.67.0.60:/srv/port67 -o vers=3,nolock", nfs, true},
 		{"NFS 4.1", "-t nfs 10.67.0.60:/plain -o vers=4.1,soft,timeo=20,retrans=1", nfs, false},
 		{"NFS 4.0", "-t nfs 10.67.0.60:/port67 -o vers=4.0", nfs, false},
 		{"SMB 3.0", smb + "3.0,seal", samba, false},
@@ -77,6 +77,9 @@ func (s shareTrial) play(t *testing.T, clients []*guest, races int) {
 	pair.cluster = arbiter.NewTicket()
 	pair.race(t, races)
 
+	t.Log("A client loses power right after a new ticket and its check.")
+	pair.losePower(t, clients[0])
+
 	t.Log("The server stops during a bid, and starts again.")
 	ticket := pair.issue(t, 0)
 	s.server.stop()
@@ -103,6 +106,23 @@ func (s shareTrial) play(t *testing.T, clients []*guest, races int) {
 	}
 	pair.want(t, 0, ticket, ticket+"-0", ticket+"-0")
 	clients[0].types("umount -l " + point)
+}
+
+// losePower makes the first node silent, so that the server keeps whatever it has granted to that node, as
+// after a power cut. The other node must win without waiting for the end of a lease or a delegation.
+func (p *arbiterPair) losePower(t *testing.T, first *guest) {
+	ticket := p.issue(t, 0)
+	p.want(t, 1, ticket, ticket, ticket)
+	p.want(t, 0, ticket, ticket, ticket)
+	first.setLink("down")
+	defer first.setLink("up")
+	began := time.Now()
+	p.want(t, 1, ticket, ticket+"-1", ticket+"-1")
+	took := time.Since(began).Round(time.Millisecond)
+	t.Logf("FIGURE the bid after the power cut of the other client took %v", took)
+	if took > 3*time.Second {
+		t.Errorf("the bid took %v, want at most the 3 s for which a node waits", took)
+	}
 }
 
 // arbiterPair is one arbiter, as two nodes see it.
