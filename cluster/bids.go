@@ -32,7 +32,7 @@ func (t *tickets) takeOver(ctx context.Context, attempt arbitration.Attempt) {
 			"peer", t.otherName(), "remedy", "repair the connection between the nodes; do not take over here")
 	case arbitration.Won:
 		if _, err := n.taker.TakeOver(ctx, redundancy.TakeOverRequest{}, terms); err != nil {
-			n.perMinute.Info("no automatic take-over", "error", err)
+			n.perMinute.Warn("no automatic take-over", "error", err, "remedy", "run dhcpctl status")
 		}
 	}
 }

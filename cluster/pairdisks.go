@@ -16,18 +16,25 @@ import (
 // releaseMax is far more than the time from a report of a full disk to the loss of the vote.
 const releaseMax = 30 * time.Second
 
+// slowSync returns the duration of a sync above which a pair can lose its quorum. A vote needs two syncs in
+// one write, and a node is silent while a write takes longer than DiskSlow.
+func (t Timing) slowSync() time.Duration { return t.DiskSlow / 2 }
+
+// fastSync returns the duration up to which a sync is clearly not that of a slow disk.
+func (t Timing) fastSync() time.Duration { return t.slowSync() / 2 }
+
 // noteSync records the duration of a sync.
 func (d *dataFolder) noteSync(took time.Duration) {
-	if took > d.timing.ElectionTimeout {
+	if took > d.timing.fastSync() {
 		d.slowAt.Store(new(time.Now()))
 	}
 }
 
-// fastFor measures one sync, and returns the time since the last slow one. A node without a quorum writes
-// nothing, so it would otherwise not notice that its disk is as slow as that of its partner.
+// fastFor measures one sync, and returns the time since a sync was not fast. A node without a quorum
+// writes nothing, so it would otherwise not notice that its disk is as slow as that of its partner.
 func (d *dataFolder) fastFor() time.Duration {
 	d.store.Measure(d.folder)
-	if d.store.Stuck() > d.timing.ElectionTimeout {
+	if d.store.Stuck() > d.timing.fastSync() {
 		return 0
 	}
 	if at := d.slowAt.Load(); at != nil {
@@ -37,7 +44,7 @@ func (d *dataFolder) fastFor() time.Duration {
 }
 
 // hasSlowDisk reports whether a member, or this node, syncs so slowly that a pair cannot work with it.
-func (n *Node) hasSlowDisk(id storage.NodeID) bool { return n.mesh.Sync(id) > n.timing.DiskSlow }
+func (n *Node) hasSlowDisk(id storage.NodeID) bool { return n.mesh.Sync(id) > n.timing.slowSync() }
 
 // isTooSlow reports whether the other of two voters counts as absent because of its disk.
 func (n *Node) isTooSlow(id storage.NodeID) bool {

@@ -42,12 +42,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/chanlock"
 	"port67/internal/humanize"
 	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
@@ -125,7 +125,7 @@ type Taker struct {
 	armed  atomic.Pointer[arming]                // nil unless a take-over is running
 	saved  atomic.Value                          // of string: the result of covered that record covers
 	wake   chan struct{}                         // capacity 1
-	mu     sync.Mutex                            // held while record or armed change
+	mu     chanlock.Mutex                        // held while record or armed change
 
 	dismissed atomic.Pointer[dismissal] // nil until a copy has called
 }

@@ -127,7 +127,7 @@ func (a *author) diskTurmoil() {
 	a.mayProtect()
 	for range 1 + a.IntN(2) {
 		victims := pick(a, a.nodes[:1], a.nodes[1:], a.nodes)
-		a.say(pick(a, "fill-disk", "slow-disk 400ms", "slow-disk 2s"), victims...)
+		a.say(pick(a, "fill-disk", "slow-disk 400ms", "slow-disk 700ms", "slow-disk 2s"), victims...)
 		a.moment()
 	}
 	a.overlap()
