@@ -2,6 +2,7 @@
 // Package cluster collects the facts and carries the decisions out. The simulator calls the same functions.
 //
 //	cluster.go    the leader's view of the members: bucket owners, removal of voters, full disks
+//	pair.go       the vote of one of two nodes whose disk is full or slow
 //	rounds.go     the leader's periodic checks: ticks, checkpoints, snapshots, promotions, lag
 //	joining.go    which nodes may join, or replace a member
 //	leader.go     the choice of the next leader, and the detection of a stalled leader

@@ -67,7 +67,10 @@ func (p *Promotions) Observe(c *Cluster, index uint64, now int64) (promote []sto
 	for i := range c.Members {
 		m := &c.Members[i]
 		if !m.HasLog || m.Voter || m.Removed || m.Silent > c.Timing.Contact || !m.condition().MayVote() ||
-			m.Deaf || m.Applied+CaughtUp < index || c.hasUnfitDisk(m) {
+			m.Deaf || m.Applied+CaughtUp < index {
+			continue
+		}
+		if c.hasUnfitDisk(m) {
 			continue
 		}
 		since[m.ID] = now
