@@ -6,12 +6,12 @@ join n2
 settle
 lead n1
 protected
-slow-disk 2s n1 n2
-wait 90s
 arbiter down n1 n2
+slow-disk 6s n2
+wait 90s
 cut n1
-slow-disk 0s n1 n2
-wait 6s
+slow-disk 0s n2
+wait 10s
 try-take-over n1
 recovers n1
 arbiter works n2
