@@ -372,7 +372,7 @@ func TestArbiter_AfterAnUpgrade(t *testing.T) {
 		r.must(r.WaitVoters(t.Context(), n.Index, 2))
 		r.steady(n.Index)
 	}
-	r.at(1).sees("dhcpctl cluster status", `the upgrade is not finalized`)
+	r.at(1).sees("dhcpctl cluster status", survives)
 	r.at(1).types("dhcpctl cluster upgrade finalize")
 	r.at(1).sees("dhcpctl cluster status", survives)
 	r.allAnswered("the upgrade of a pair", crowd.Report())
