@@ -71,13 +71,38 @@ func (n *Node) judgeDisks(ctx context.Context, c *policy.Cluster) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitMax)
 	defer cancel()
-	if err := n.tickets.without(ctx, func() error { return n.taker.Release(ctx, id) }); err != nil {
+	if err := n.tickets.release(ctx, id); err != nil {
 		n.perMinute.Warn("the other node keeps its vote, although its disk is nearly full", "error", err,
 			"remedy", "free some space on that node")
 		return
 	}
 	n.logger.Warn("the disk of the other node is nearly full, so this node is the only voter",
 		"peer", n.members.Name(id), "remedy", "free some space on that node; it then gets its vote again")
+}
+
+// release takes the vote from a partner whose disk is full. The partner's next write may end its process, and
+// an uncommitted withdrawal would then prevent the take-over. So this node wins the ticket instead, if it can.
+func (t *tickets) release(ctx context.Context, id storage.NodeID) error {
+	change := func() error { return t.n.taker.Release(ctx, id) }
+	t.issuing.Lock()
+	if !t.winsAtOnce(ctx) {
+		t.issuing.Unlock()
+		return t.without(ctx, change)
+	}
+	defer t.issuing.Unlock()
+	if err := change(); err != nil {
+		return err
+	}
+	_ = t.withdraw(ctx, false) // Otherwise the ticket stays, which the partner cannot win.
+	return nil
+}
+
+// winsAtOnce bids for the current ticket, and reports whether this node has won it within a second.
+func (t *tickets) winsAtOnce(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaderCallMax)
+	defer cancel()
+	ticket := t.n.ticket()
+	return t.arbiter != nil && ticket != "" && t.inLog().Has(ticket) && t.bid(ctx, ticket) == arbitration.Won
 }
 
 // orLostVote adds a sign that the partner has served alone: this node had a full disk when it last had a

@@ -28,8 +28,8 @@ type tickets struct {
 	// detached is Options.Detached.
 	detached func() bool
 
-	// issuing is held while this node commits a ticket, and while it takes a vote away. It is never held during
-	// a call to the arbiter.
+	// issuing is held while this node commits a ticket, and while it takes a vote away. Only release holds it
+	// during a call to the arbiter, for at most a second.
 	issuing chanlock.Mutex
 	// bidding is held during a take-over, so that a person and this node do not begin two.
 	bidding chanlock.Mutex
