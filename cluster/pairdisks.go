@@ -81,7 +81,7 @@ func (n *Node) judgeDisks(ctx context.Context, c *policy.Cluster) {
 }
 
 // release takes the vote from a partner whose disk is full. The partner's next write may end its process, and
-// an uncommitted withdrawal would then prevent the take-over. So this node wins the ticket instead, if it can.
+// an uncommitted withdrawal would then prevent the take-over. So this node first tries to win the ticket.
 func (t *tickets) release(ctx context.Context, id storage.NodeID) error {
 	change := func() error { return t.n.taker.Release(ctx, id) }
 	t.issuing.Lock()
