@@ -65,6 +65,39 @@ func (c *linkClient) tooManyClones(leases []lease.Lease) bool {
 	return n >= clonesMax
 }
 
+// SharersOfCard returns the leases that other devices have on the link and with the card of the running
+// lease of a, as behind a wireless bridge. A reservation of that card would match all these devices. Firmware
+// does not count, because it has ended when its system runs.
+func (v View) SharersOfCard(a netip.Addr) (others []lease.Lease) {
+	runs := func(l *lease.Lease) bool { return l.StatusAt(v.s.clock) == lease.Bound && !l.Firmware }
+	own, _ := v.Lease(a)
+	if !runs(&own) || own.CHAddr == "" || v.s.config == nil {
+		return nil
+	}
+	sub, ok := v.s.config.SubnetOf(a)
+	if !ok {
+		return nil
+	}
+	for _, l := range v.s.leases.ByHardware(own.Hardware(), own.Client.Kind()) {
+		if runs(&l) && sub.Link.Contains(l.Addr) && deviceOnCard(&l) != deviceOnCard(&own) {
+			others = append(others, l)
+		}
+	}
+	return others
+}
+
+// deviceOnCard returns what tells the holder of l from other devices with its card. It is empty for the owner
+// of the card, whose identifier, if it sends one, repeats the hardware address.
+func deviceOnCard(l *lease.Lease) string {
+	switch {
+	case l.Client.IsIA():
+		return l.Client.DUID()
+	case l.Client.IsHardware(), l.Client == lease.ClientIDKey(append([]byte{l.HType}, l.CHAddr...)):
+		return ""
+	}
+	return string(l.Client)
+}
+
 // runningCard returns the machine whose address the sender of c has probably found in use: the latest machine
 // with another card that has had the booking of l.
 func (s *State) runningCard(l *lease.Lease, c *Decline) (lease.Machine, bool) {

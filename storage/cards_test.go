@@ -154,7 +154,8 @@ func TestClones_Limit(t *testing.T) {
 	w.want(TooMany, Bind{Client: clonedCard(2), Addr: l.Addr.Next(), Mode: Selecting})
 }
 
-// A node notes a DECLINE with an upper bound of cluster time, which can lie after the start of the next lease.
+// A node notes a DECLINE with an upper bound of cluster time, which can lie after the start of the next
+// lease.
 func TestShared_EndsAfterADecline(t *testing.T) {
 	w := newWorld(t, office())
 	first, second := clonedCard(1), clonedCard(2)
@@ -167,5 +168,62 @@ func TestShared_EndsAfterADecline(t *testing.T) {
 	}}
 	if got := w.view().SharedAddresses(now, seen); len(got) > 0 {
 		t.Errorf("got %v, want no shared address", got)
+	}
+}
+
+func TestSharersOfCard(t *testing.T) {
+	behind := func(id string) Client { return withCard(Client{Key: lease.ClientIDKey([]byte(id))}, 1) }
+	for _, c := range []struct {
+		name          string
+		w             *world
+		link          string
+		first, second Client
+		want          int
+	}{
+		{"a bridge", newWorld(t, office()), link, behind("\x00a"), behind("\x00b"), 1},
+		{"a bridge and its own lease", newWorld(t, office()), link, client(1), behind("\x00b"), 1},
+		{"two programs of the owner", newWorld(t, office()), link, client(1), behind("\x01" + client(1).CHAddr), 0},
+		{"two cards", newWorld(t, office()), link, client(1), client(2), 0},
+		{"DHCPv6", new6(t, hosts("2001:db8:67::/64")), floor, withCard(host(1), 1), withCard(host(2), 1), 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := c.w
+			w.t = t
+			a := w.must(Bind{Client: c.first, Link: c.link, Mode: Rapid}).Lease.Addr
+			b := w.must(Bind{Client: c.second, Link: c.link, Mode: Rapid}).Lease.Addr
+			if got := w.view().SharersOfCard(a); len(got) != c.want {
+				t.Errorf("%v shares its card with %v, want %d leases", a, got, c.want)
+			}
+			w.must(Release{Addr: b, Key: c.second.Key, HType: c.second.HType, CHAddr: c.second.CHAddr})
+			if got := w.view().SharersOfCard(a); len(got) != 0 {
+				t.Errorf("after the release, %v shares its card with %v", a, got)
+			}
+		})
+	}
+}
+
+// All ports of a machine send the DUID that was built from the first port.
+func TestInfiniBand_SecondPortGetsAnotherAddress(t *testing.T) {
+	const guid = "\x02\x67\x00\x03\x00\x00\x00\x51"
+	reserved := addr("10.67.0.99")
+	w := newWorld(t, office(func(c *config.Config) {
+		c.Subnets[0].Reservations = []config.Reservation{{Hardware: [][]byte{[]byte(guid)}, Address: reserved}}
+	}))
+	boot := func(id string) netip.Addr {
+		port := Client{Key: lease.ClientIDKey([]byte(id)), HType: lease.HTypeInfiniBand}
+		return w.must(Bind{Client: port, Link: link, Mode: Rapid}).Lease.Addr
+	}
+	const duid = "\x00\x03\x00\x20" + guid
+	const first, second = "\xff\x00\x00\x00\x01" + duid, "\xff\x00\x00\x00\x02" + duid
+	for _, id := range []string{"\x20" + guid, first} { // The system follows the firmware.
+		if got := boot(id); got != reserved {
+			t.Fatalf("%x gets %v, want %v", id, got, reserved)
+		}
+	}
+	if got := boot(second); got == reserved {
+		t.Errorf("the second port gets %v, which the first port uses", got)
+	}
+	if got := boot(first); got != reserved {
+		t.Errorf("the first port restarts and gets %v, want %v", got, reserved)
 	}
 }

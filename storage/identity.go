@@ -166,6 +166,9 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	if c.replaces(sub, l) {
 		return true
 	}
+	if c.chaddr == "" && lease.OtherPorts(c.key, l.Client) && !c.s.before(feature.OtherPorts) {
+		return false // Without a card, only the IAID tells the ports of a machine apart.
+	}
 	mine, ok := sub.DeviceFor(&c.shown)
 	if !ok || !c.s.before(feature.FirmLeases) && mine.Address.IsValid() && mine.Address != l.Addr {
 		return false // The identifiers of a reservation with an address share only that address.

@@ -238,4 +238,6 @@ const (
 	// HardyPairs lets a pair take the vote from a node with a full disk, replace its ticket every minute, and
 	// ask the arbiter for a minute after the last contact. Earlier releases rely on none of that happening.
 	HardyPairs = 12
+	// OtherPorts keeps the InfiniBand ports of a machine apart, although they send one DUID.
+	OtherPorts = 12
 )

@@ -57,6 +57,13 @@ func IsCard(card string, client Key, chaddr string) bool {
 	return card == chaddr || len(card) == GUIDLen && card == GUIDOf(client, chaddr)
 }
 
+// OtherPorts reports whether a and b are identifiers of different interfaces of one machine, which differ
+// only in their IAID (RFC 4361 §6.1). The GUID in their DUID then does not tell from which port each is sent.
+func OtherPorts(a, b Key) bool {
+	return a != b && a.DUID() != "" && a.DUID() == b.DUID() && !namesPort(string(a[1:])) &&
+		!namesPort(string(b[1:]))
+}
+
 // namesPort reports whether a client identifier is built from one port. A text that begins with a space also
 // begins with the hardware type.
 func namesPort(id string) bool {
