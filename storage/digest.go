@@ -58,6 +58,13 @@ func (s *State) Digest() [32]byte {
 	return sha256.Sum256(s.appendMoving(s.dated.append(b)))
 }
 
+// digestCaches returns the caches that Digest fills.
+func (s *State) digestCaches() []*cache {
+	return []*cache{
+		&s.settled, &s.accessDigest, &s.zonesDigest, &s.receiversDigest, &s.sourcesDigest, &s.endedDigest,
+	}
+}
+
 // digest is Digest for readers, which must not fill the cache.
 func (s *State) digest() [32]byte {
 	if d, ok := s.digestHistory.at(s.index); ok {
@@ -208,11 +215,11 @@ func Check(s *State) []error {
 	}
 	if s.settled.valid {
 		fresh := *s
-		fresh.settled.changed()
-		fresh.accessDigest.changed()
-		fresh.zonesDigest.changed()
+		for _, c := range fresh.digestCaches() {
+			c.changed()
+		}
 		if fresh.Digest() != s.Digest() {
-			report("digest: the cache missed a change of nodes, configuration, buckets, accounts or zones")
+			report("digest: the cache missed a change")
 		}
 	}
 	return errs
