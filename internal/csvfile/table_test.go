@@ -72,6 +72,7 @@ func TestLetter(t *testing.T) {
 func FuzzWrite(f *testing.F) {
 	for _, s := range []string{"=1+1", "'=1", "''-a", "\t=x", "a\r\nb", "\"", "Büro, \"A\"", " @x ", "sep=;"} {
 		f.Add(s, "x")
+		f.Add("x;"+s, "a;'"+s+";"+s+"\n"+s)
 	}
 	f.Fuzz(func(t *testing.T, a, b string) {
 		a, b = strings.ToValidUTF8(strings.ReplaceAll(a, "\x00", ""), ""), strings.ToValidUTF8(strings.ReplaceAll(b, "\x00", ""), "")
@@ -89,8 +90,10 @@ func FuzzWrite(f *testing.F) {
 		}
 		for i, want := range []string{Cell(a), Cell(b)} {
 			cell := rows[1].Cells[i]
-			if strings.IndexAny(cell, formula) == 0 {
-				t.Errorf("%q is a formula", cell)
+			for part := range strings.FieldsFuncSeq(cell, func(r rune) bool { return strings.ContainsRune(";\t\n", r) }) {
+				if strings.IndexAny(strings.TrimLeft(part, `" `), "=+-@") == 0 {
+					t.Errorf("%q contains a formula", cell)
+				}
 			}
 			if got := Unguard(cell); got != want {
 				t.Errorf("wrote %q, read %q", want, got)

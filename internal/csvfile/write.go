@@ -3,17 +3,19 @@ package csvfile
 import (
 	"encoding/csv"
 	"io"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"port67/internal/textfile"
 )
 
-// formula holds the characters that start a formula in a spreadsheet.
-const formula = "=+-@"
+// formula matches the beginning of a formula, with the guards that it already has. A spreadsheet that expects
+// semicolons or tabs splits a cell there, and ignores the quotes around it, so each part can be a formula.
+var formula = regexp.MustCompile(`(^|[;\t\n])([ "']*[=+\-@])`)
 
-// guard is the prefix that makes a spreadsheet treat a cell as text.
-const guard = "'"
+// guarded matches a formula to which Guard has added its apostrophe.
+var guarded = regexp.MustCompile(`(^|[;\t\n])'([ "']*[=+\-@])`)
 
 // Cell returns a text as it is after being written to a table and read back: without surrounding white space,
 // and with Unix line ends.
@@ -25,24 +27,23 @@ func Cell(words string) string {
 // Guard escapes a cell so that no spreadsheet treats it as a formula, because clients choose some of the
 // values in tables. Unguard reverses it.
 func Guard(words string) string {
-	if words = Cell(words); isFormula(words) {
-		return guard + words
+	if words = Cell(words); isPlain(words) {
+		return words
 	}
-	return words
+	return formula.ReplaceAllString(words, "$1'$2")
 }
 
-// Unguard removes the prefix that Guard has added.
+// Unguard removes the apostrophes that Guard has added.
 func Unguard(cell string) string {
-	if rest, ok := strings.CutPrefix(cell, guard); ok && isFormula(rest) {
-		return rest
+	if !strings.Contains(cell, "'") {
+		return cell
 	}
-	return cell
+	return guarded.ReplaceAllString(cell, "$1$2")
 }
 
-// isFormula reports whether a cell is a formula, or would be one without its guards.
-func isFormula(cell string) bool {
-	cell = strings.TrimLeft(cell, guard)
-	return cell != "" && strings.IndexByte(formula, cell[0]) >= 0
+// isPlain reports whether a cell cannot contain a formula. That spares most cells the slower search.
+func isPlain(cell string) bool {
+	return cell == "" || !strings.ContainsAny(cell[:1], `=+-@"'`) && !strings.ContainsAny(cell, ";\t\n")
 }
 
 // Write writes rows as comma-separated values. If any character is not ASCII, the file begins with a

@@ -409,11 +409,12 @@ const compare = (a, b) =>
 /**
  * saveCSV downloads lines as a CSV file (RFC 4180). The byte order mark makes Excel read the file as UTF-8. A
  * value that a spreadsheet would run as a formula gets an apostrophe, because clients choose their own names.
+ * So does each part of a value that a spreadsheet splits off at a semicolon, a tab or a line break.
  * @type {(caption: string, lines: unknown[][]) => void}
  */
 function saveCSV(caption, lines) {
   const cell = (/** @type {unknown} */ value) => {
-    const text = String(value ?? "").replace(/^(?!-\d+$)[=+\-@\t\r]/, "'$&");
+    const text = String(value ?? "").replace(/(^(?!-\d+$)|[;\t\r\n])(?=[ "']*[=+\-@])/g, "$1'");
     return /[",;\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
   };
   download(caption.split(",")[0].toLowerCase().replace(/\W+/g, "-") + ".csv", "text/csv", [
