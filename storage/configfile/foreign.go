@@ -28,6 +28,9 @@ var foreignServers = []struct {
 		`(?:domain-needed|bogus-priv|expand-hosts|no-resolv|bind-interfaces)\s*$)`)},
 }
 
+// recognizedLen is the size of the beginning by which a file is recognized. The patterns are slow.
+const recognizedLen = 1 << 20
+
 // commentsAhead matches comments at the start of a Kea configuration.
 var commentsAhead = regexp.MustCompile(`^(?:\s+|#[^\n]*|//[^\n]*|/\*(?s:.*?)\*/)+`)
 
@@ -43,6 +46,7 @@ func Foreign(text string) (product, command string) {
 
 // Recognize is Foreign, but returns only the subcommand of dhcpctl import, such as kea.
 func Recognize(text string) (product, subcommand string) {
+	text = text[:min(len(text), recognizedLen)]
 	body := strings.TrimPrefix(text, commentsAhead.FindString(text))
 	for _, s := range foreignServers {
 		if s.text.MatchString(body) {

@@ -47,3 +47,15 @@ func TestDecode_Foreign(t *testing.T) {
 		}
 	}
 }
+
+// The patterns are slow, so they must not read the rest of a large file.
+func TestRecognize_ReadsOnlyTheBeginning(t *testing.T) {
+	const line = "dhcp-range=10.0.0.10,10.0.0.20\n"
+	filler := strings.Repeat("x\n", recognizedLen/2)
+	if _, got := Recognize(line + filler); got != "dnsmasq" {
+		t.Errorf("a large file of dnsmasq is recognized as %q", got)
+	}
+	if _, got := Recognize(filler + line); got != "" {
+		t.Errorf("the end of a large file is recognized as %q", got)
+	}
+}

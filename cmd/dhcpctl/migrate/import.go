@@ -186,6 +186,7 @@ func newJob(server, command string) *importJob {
 // keaJob returns an import from Kea.
 func keaJob() *importJob {
 	k := newJob("Kea", "kea")
+	k.limit = readtext.Document // The importer reads no more.
 	k.readLeases = readMemfile
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		files, duids, err := k.readSources(name, src)
@@ -242,6 +243,7 @@ func (k *importJob) keaFlags(f *pflag.FlagSet) {
 // iscJob returns an import from ISC dhcpd.
 func iscJob() *importJob {
 	k := newJob("ISC dhcpd", "isc")
+	k.limit = readtext.Document // The importer reads no more.
 	k.readLeases = k.readISCLeases
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		files, duids, err := k.readSources(name, src)
