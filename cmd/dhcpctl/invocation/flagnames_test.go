@@ -1,0 +1,35 @@
+package invocation_test
+
+import (
+	"testing"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"port67/cmd/dhcpctl/invocation"
+)
+
+func TestWithFlags(t *testing.T) {
+	c := &cobra.Command{}
+	for _, flag := range []string{"client-id", "without-node", "expect-revision", "address"} {
+		c.Flags().String(flag, "", "")
+	}
+	for _, e := range []struct{ field, text, want string }{
+		{"reservation.client_id[0]", "too short", "--client-id: too short"},
+		{"without_nodes", "give expected_revision", "--without-node: give --expect-revision"},
+		{"address", `"client_id" is in /tmp/client_id`, `--address: "client_id" is in /tmp/client_id`},
+		{"key", "use record_revision", "key: use record_revision"},
+	} {
+		s, err := status.New(codes.InvalidArgument, e.field+": "+e.text).WithDetails(&errdetails.BadRequest{
+			FieldViolations: []*errdetails.BadRequest_FieldViolation{{Field: e.field, Description: e.text}},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := status.Convert(invocation.WithFlags(s.Err(), c)); got.Message() != e.want || got.Code() != s.Code() {
+			t.Errorf("got %q with %v, want %q", got.Message(), got.Code(), e.want)
+		}
+	}
+}
