@@ -198,20 +198,22 @@ func eachRecord(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Expor
 }
 
 func auditVerify(inv *invocation.Invocation) *cobra.Command {
-	var offline bool
+	var offline, online bool
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify exported audit records",
-		Long: `Verify that no record of an export was changed, removed or inserted, and that the last
-record matches the cluster's copy. Records that were cut off at the beginning or the end
-of the file are not detected, so check the record numbers in the output.
+		Long: `Verify that no record of an export was changed, removed or inserted. Records that were
+cut off at the beginning or the end of the file are not detected, so check the record
+numbers in the output.
 
-With --offline, no node is contacted. A file that was completely rewritten is then
-detected only if you compare its last hashes with those that you have stored elsewhere.
+By default, no node is contacted. A file that was completely rewritten is then detected
+only if you compare its last hashes with those that you have stored elsewhere. With
+--cluster, the last record must also match the cluster's copy. A flag that names a
+cluster, such as --server or --context, has the same effect.
 
 If the cluster was restored from a backup, the file may have records that the backup
 lacked. These records are accepted if the file also contains the last record of the
 backup.`,
-		Example: "  dhcpctl audit verify audit.json", Args: cli.Exactly("FILE"),
+		Example: "  dhcpctl audit verify audit.json --cluster", Args: cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			exported, err := readRecords(args[0])
 			if err != nil {
@@ -229,7 +231,8 @@ backup.`,
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
 			last := exported[len(exported)-1]
-			if !offline {
+			named := slices.ContainsFunc([]string{"server", "socket", "context"}, c.Flags().Changed)
+			if online || named && !offline {
 				if err := verifyInCluster(inv, c, args[0], last); err != nil {
 					return err
 				}
@@ -245,7 +248,9 @@ backup.`,
 			return err
 		},
 	}
-	c.Flags().BoolVar(&offline, "offline", false, "check only the file, without contacting a node")
+	c.Flags().BoolVar(&offline, "offline", false, "check only the file, even if a flag names a cluster")
+	c.Flags().BoolVar(&online, "cluster", false, "also compare the last record with the cluster's copy")
+	c.MarkFlagsMutuallyExclusive("offline", "cluster")
 	return c
 }
 
@@ -277,7 +282,7 @@ func verifyInCluster(inv *invocation.Invocation, c *cobra.Command, file string, 
 	})
 	switch {
 	case status.Code(err) == codes.FailedPrecondition:
-		return fmt.Errorf("%s: the cluster no longer has record %d: add --offline to check "+
+		return fmt.Errorf("%s: the cluster no longer has record %d: use --offline to check "+
 			"only the file", file, last.GetNumber())
 	case err == nil && !same:
 		return fmt.Errorf("%s: record %d differs from the cluster's copy: the file was rewritten, is from "+

@@ -110,7 +110,7 @@ async function exported(left) {
   for await (const { record } of follow("/v1/audit:export", {}, left))
     lines.push(JSON.stringify(record) + "\n");
   download("audit.json", "application/x-ndjson", lines);
-  const command = el("code", {}, "dhcpctl audit verify audit.json");
+  const command = el("code", {}, "dhcpctl audit verify audit.json --cluster");
   return {
     words: [`Exported: ${many(lines.length, "record")}, in audit.json. To verify them, run `, command, "."],
   };
