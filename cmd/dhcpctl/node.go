@@ -154,62 +154,6 @@ func nodeShow(inv *invocation.Invocation) *cobra.Command {
 	})
 }
 
-// nodeForeignServers returns the command that lists other DHCP servers.
-func nodeForeignServers(inv *invocation.Invocation) *cobra.Command {
-	var node string
-	c := &cobra.Command{
-		Use:   "foreign-servers",
-		Short: "List other DHCP servers on the links of a node",
-		Long: `List other (rogue) DHCPv4 servers that a node has detected on its links in the last 24
-hours. STATUS is one of:
-
-  heard   the node receives replies from the server
-  stray   the node has received only one or two replies, which raise no alarm
-  named   only clients have mentioned the server
-  known   the server is listed under known-servers in the configuration
-
-Each node knows only its own links: ask the other nodes with --node.`,
-		Example: "  dhcpctl node foreign-servers",
-		Args:    cli.Exactly(),
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := switchToNode(inv, c, node); err != nil {
-				return err
-			}
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.ListForeignServers, &adminv1.ListForeignServersRequest{})
-			if err != nil {
-				return err
-			}
-			return inv.Show(resp, func(wide bool) error {
-				table := output.Table{Columns: []string{
-					"SERVER", "INTERFACE", "HARDWARE", "STATUS", "HEARD", "NAMED", "LAST", "+SOURCE", "+SAID", "+OFFERED",
-				}}
-				for _, f := range resp.GetServers() {
-					table.Add(f.GetAddress(), f.GetInterface(), output.OrNone(f.GetHardwareAddress()), foreignStatus(f),
-						f.GetHeard(), f.GetNamed(), output.Clock(f.GetLastSeen()),
-						output.OrNone(f.GetSource()), output.OrNone(f.GetLastReply()), output.OrNone(f.GetOfferedAddress()))
-				}
-				return table.Print(inv.Out, wide)
-			})
-		},
-	}
-	c.Flags().StringVar(&node, "node", "", "ask this node (default: the node that dhcpctl is connected to)")
-	return invocation.AboutOneNode(c)
-}
-
-// foreignStatus returns the STATUS column for another DHCP server.
-func foreignStatus(f *adminv1.ForeignServer) string {
-	switch {
-	case f.GetKnown():
-		return "known"
-	case f.GetStray():
-		return "stray"
-	case f.GetHeard() > 0:
-		return "heard"
-	}
-	return "named"
-}
-
 // nodeDrain returns the command that takes a node out of service.
 func nodeDrain(inv *invocation.Invocation) *cobra.Command {
 	return inv.Changes(&cobra.Command{

@@ -2248,7 +2248,9 @@ type ForeignServer struct {
 	Known bool `protobuf:"varint,11,opt,name=known,proto3" json:"known,omitempty"`
 	// stray is true if the node has seen a reply from the server, but heard and named add up to less than
 	// three. Such a server raises no alarm.
-	Stray         bool `protobuf:"varint,12,opt,name=stray,proto3" json:"stray,omitempty"`
+	Stray bool `protobuf:"varint,12,opt,name=stray,proto3" json:"stray,omitempty"`
+	// node is the name of the node that has noticed the server.
+	Node          string `protobuf:"bytes,13,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2365,6 +2367,13 @@ func (x *ForeignServer) GetStray() bool {
 		return x.Stray
 	}
 	return false
+}
+
+func (x *ForeignServer) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
 }
 
 type ExamineNodeRequest struct {
@@ -5066,7 +5075,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"s\n" +
 	"\x1aListForeignServersResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x128\n" +
-	"\aservers\x18\x02 \x03(\v2\x1e.port67.admin.v1.ForeignServerR\aservers\"\x9e\x03\n" +
+	"\aservers\x18\x02 \x03(\v2\x1e.port67.admin.v1.ForeignServerR\aservers\"\xb2\x03\n" +
 	"\rForeignServer\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1c\n" +
 	"\tinterface\x18\x02 \x01(\tR\tinterface\x12\x16\n" +
@@ -5082,7 +5091,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\tlast_seen\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\blastSeen\x12\x14\n" +
 	"\x05known\x18\v \x01(\bR\x05known\x12\x14\n" +
-	"\x05stray\x18\f \x01(\bR\x05stray\"(\n" +
+	"\x05stray\x18\f \x01(\bR\x05stray\x12\x12\n" +
+	"\x04node\x18\r \x01(\tR\x04node\"(\n" +
 	"\x12ExamineNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"\xa9\a\n" +
 	"\x13ExamineNodeResponse\x12\x1b\n" +

@@ -1219,9 +1219,12 @@ type GetLeaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lease *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	// last_message is the last message of the lease's client; unset if no node remembers one.
-	LastMessage   *LastMessage `protobuf:"bytes,2,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LastMessage *LastMessage `protobuf:"bytes,2,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
+	// card_shared_with has the running leases of other devices that show the same hardware address on the link,
+	// as behind a wireless bridge. Reserve such a device by its client identifier.
+	CardSharedWith []string `protobuf:"bytes,3,rep,name=card_shared_with,json=cardSharedWith,proto3" json:"card_shared_with,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GetLeaseResponse) Reset() {
@@ -1264,6 +1267,13 @@ func (x *GetLeaseResponse) GetLease() *Lease {
 func (x *GetLeaseResponse) GetLastMessage() *LastMessage {
 	if x != nil {
 		return x.LastMessage
+	}
+	return nil
+}
+
+func (x *GetLeaseResponse) GetCardSharedWith() []string {
+	if x != nil {
+		return x.CardSharedWith
 	}
 	return nil
 }
@@ -2968,10 +2978,11 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\bdeclined\x18\x06 \x01(\x04R\bdeclined\"A\n" +
 	"\x0fGetLeaseRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"\x81\x01\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xab\x01\n" +
 	"\x10GetLeaseResponse\x12,\n" +
 	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x12?\n" +
-	"\flast_message\x18\x02 \x01(\v2\x1c.port67.admin.v1.LastMessageR\vlastMessage\"\x94\x01\n" +
+	"\flast_message\x18\x02 \x01(\v2\x1c.port67.admin.v1.LastMessageR\vlastMessage\x12(\n" +
+	"\x10card_shared_with\x18\x03 \x03(\tR\x0ecardSharedWith\"\x94\x01\n" +
 	"\x12WatchLeasesRequest\x12\x16\n" +
 	"\x06subnet\x18\x01 \x01(\tR\x06subnet\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x126\n" +

@@ -185,7 +185,7 @@ func (s *Service) ListForeignServers(ctx context.Context, req *adminv1.ListForei
 			Address: f.Addr.String(), Interface: f.Interface, LastReply: f.LastReply, Heard: f.Heard,
 			Named: f.Named, FirstSeen: timestamppb.New(f.First), LastSeen: timestamppb.New(f.Last),
 			Known: f.Known, Stray: server.IsStray(f.Heard, f.Named),
-			HardwareAddress: net.HardwareAddr(f.Hardware).String(),
+			HardwareAddress: net.HardwareAddr(f.Hardware).String(), Node: resp.NodeName,
 		}
 		if f.Source.IsValid() {
 			out.Source = f.Source.String()
