@@ -281,10 +281,9 @@ be the name or the hardware address of a device.`,
 }
 
 // getLease fetches one lease.
-func getLease(inv *invocation.Invocation, c *cobra.Command, address string) (*adminv1.Lease, error) {
-	resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
+func getLease(inv *invocation.Invocation, c *cobra.Command, address string) (*adminv1.GetLeaseResponse, error) {
+	return invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
 		&adminv1.GetLeaseRequest{Address: address, Stale: inv.Stale})
-	return resp.GetLease(), err
 }
 
 // leasePairs prints a lease in human-readable form.
@@ -363,10 +362,11 @@ without-quorum, every node must always confirm.`,
 		Example: "  dhcpctl lease delete 10.67.1.5\n  dhcpctl lease delete 10.67.1.5 --force",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := getLease(inv, c, args[0])
+			found, err := getLease(inv, c, args[0])
 			if err != nil {
 				return err
 			}
+			l := found.GetLease()
 			question := "Delete the lease of " + args[0] + "?"
 			if l.GetClient() != "" {
 				question += " Its last client was " + output.LeaseOwner(l) + "."

@@ -39,17 +39,19 @@ The client keeps the lease and is not affected.
 
 By default, a client with an Ethernet address is identified by that address, so that the
 machine gets the reserved address with every operating system, and during network boot.
-Use --by client-id if the hardware address may change, as with phones, or if several
-hosts share one hardware address. Use --by both to accept either identifier. --place
-reserves the address for any device at the same switch port, as reported by the relay
-agent.
+If another running device shows the same hardware address, as behind a wireless bridge,
+the client is identified by its client identifier instead.
+
+Use --by client-id if the hardware address may change, as with phones. Use --by both to
+accept either identifier. --place reserves the address for any device at the same switch
+port, as reported by the relay agent.
 
 The reservation is stored in the same way as with dhcpctl reservation add.`,
 		Example: "  dhcpctl lease reserve 10.67.1.5 --dry-run\n" +
 			"  dhcpctl lease reserve 10.67.1.5 --hostname printer",
 		Args: cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := getLease(inv, c, args[0])
+			found, err := getLease(inv, c, args[0])
 			if status.Code(err) == codes.NotFound {
 				return fmt.Errorf("lease %s: the address has no lease: use dhcpctl reservation add --address %s "+
 					"--hardware …", args[0], args[0])
@@ -57,10 +59,15 @@ The reservation is stored in the same way as with dhcpctl reservation add.`,
 			if err != nil {
 				return err
 			}
+			l := found.GetLease()
 			r, err := reservationOf(l)
-			if err == nil && place {
+			switch {
+			case err != nil:
+			case place:
 				err = atPlace(r, l)
-			} else if err == nil {
+			case len(found.GetCardSharedWith()) > 0:
+				err = identifyApart(inv, r, found, by != byClientID && c.Flags().Changed("by"))
+			default:
 				err = identify(inv, r, l, by)
 			}
 			if err != nil {
@@ -152,6 +159,27 @@ func identify(inv *invocation.Invocation, r *adminv1.Reservation, l *adminv1.Lea
 				"identified by its client identifier\n", hardware)
 	}
 	return nil
+}
+
+// identifyApart adds the client identifier of a device whose card other running devices show too. wantsCard
+// is true if --by asks for more than the identifier.
+func identifyApart(inv *invocation.Invocation, r *adminv1.Reservation, found *adminv1.GetLeaseResponse,
+	wantsCard bool,
+) error {
+	l, others := found.GetLease(), found.GetCardSharedWith()
+	shared := "its hardware address also has a lease for " + output.Join(others)
+	_, id := reservationapi.IdentifiersOf(l.GetClient(), l.GetHardwareAddress())
+	if id != "" && !wantsCard {
+		fmt.Fprintf(inv.Err, "%s is reserved by its client identifier, because %s\n", l.GetAddress(), shared)
+		r.ClientId = []string{id}
+		return nil
+	}
+	remedy := "leave out --by"
+	if id == "" {
+		remedy = "let this client send a client identifier"
+	}
+	return fmt.Errorf("lease %s: %s, and a reservation would give both devices one address: %s or, if the other "+
+		"device no longer runs, run dhcpctl lease release %s", l.GetAddress(), shared, remedy, others[0])
 }
 
 // locallyAdministered reports whether a hardware address is locally administered (IEEE 802).

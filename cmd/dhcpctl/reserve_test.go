@@ -1,56 +1,53 @@
+//go:build linux
+
 package main
 
 import (
-	"slices"
-	"strings"
 	"testing"
 
-	"port67/cmd/dhcpctl/invocation"
-	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
+	"port67/storage"
+	"port67/storage/lease"
 )
 
-func TestReserve_WhatTheClientIsKnownBy(t *testing.T) {
-	const ethernet, made = "00:67:00:00:00:01", "02:67:00:00:00:01"
-	for _, tt := range []struct {
-		name, client, hardware, by string
-		want                       []string // identifiers, or an error
-		says                       string
-	}{
-		{"its hardware", "id:ff0102", ethernet, "hardware", []string{ethernet}, ""},
-		{"its hardware, which it made up", "id:ff0102", made, "hardware", []string{made}, "may change; with --by both"},
-		{"no identifier to fall back on", "hw:1:" + made, made, "hardware", []string{made}, ""},
-		{"both", "id:ff0102", made, "both", []string{made, "id:ff0102"}, ""},
-		{"both, without an identifier", "hw:1:" + ethernet, ethernet, "both", []string{ethernet}, ""},
-		{"its identifier", "id:ff0102", ethernet, "client-id", []string{"id:ff0102"}, ""},
-		{"InfiniBand shows no address", "id:ff0102", "", "hardware", []string{"id:ff0102"}, ""},
-		{"another kind of hardware", "hw:32:" + ethernet, ethernet, "hardware", nil, "neither an Ethernet address nor a client identifier"},
-		{"no identifier", "hw:1:" + ethernet, ethernet, "client-id", nil, "leave out --by"},
-	} {
-		var said strings.Builder
-		var r adminv1.Reservation
-		inv := invocation.New(invocation.Terminal{Err: &said}, version())
-		err := identify(inv, &r, &adminv1.Lease{Client: tt.client, HardwareAddress: tt.hardware}, tt.by)
-		if err != nil {
-			said.WriteString(err.Error())
-		}
-		if got := identifiersOf(&r); !slices.Equal(got, tt.want) || !strings.Contains(said.String(), tt.says) ||
-			(tt.says == "") != (said.Len() == 0) {
-			t.Errorf("%s: known by %v, said %q; want %v, %q", tt.name, got, said.String(), tt.want, tt.says)
-		}
+// bindsAs gives a client an address in the rack.
+func (r rack) bindsAs(who storage.Client, address string) {
+	r.t.Helper()
+	if got := r.c.Apply(admintest.Bind(who, "10.72.0.0/24", address))[0]; got.Refusal != storage.Granted {
+		r.t.Fatalf("%v does not get %s: %s", who.Key, address, got.Detail)
 	}
 }
 
-func TestReserve_HostName(t *testing.T) {
-	for _, tt := range []struct{ sent, stored, want string }{
-		{"printer", "printer", "printer"},
-		{"LAB_PC_01", "LAB-PC-01", "LAB-PC-01"},
-		{"打印机", "xxx", ""},
-		{"xxx", "xxx", "xxx"},
+func TestReserve_DevicesThatShareACard(t *testing.T) {
+	r := newRack(t, "")
+	behind := admintest.Client(0x30, "doorbell")
+	behind.Key = lease.ClientIDKey([]byte{0, 0xaa})
+	r.binds(0x30, "10.72.0.100")
+	r.bindsAs(behind, "10.72.0.101")
+
+	r.says(1, "device reserve doorbell", "shares its hardware address with the device at 10.72.0.10")
+	r.says(1, "lease reserve 10.72.0.100", "also has a lease for 10.72.0.101.*lease release 10.72.0.101")
+	r.says(1, "lease reserve 10.72.0.101 --by both", "both devices one address: leave out --by")
+	r.says(0, "lease reserve 10.72.0.101 --dry-run", "10.72.0.101 for id:00aa")
+
+	r.says(0, "lease release 10.72.0.101", "released")
+	r.says(0, "lease reserve 10.72.0.100", "10.72.0.100 for @30")
+}
+
+func TestReservationUpdate_FindsWhatDeviceFinds(t *testing.T) {
+	r := newRack(t, "")
+	r.says(0, "reservation add --address 10.72.0.31 --hardware @31 --hostname web.a.example", "added")
+	r.says(0, "reservation add --address 10.72.0.32 --hardware @32 --name Till", "added")
+	r.bindsAs(admintest.Client(0x32, "pos-7"), "10.72.0.32")
+	for name, address := range map[string]string{
+		"web": "10.72.0.31", "DB.example.org": "10.72.0.21", "pos-7": "10.72.0.32", "pos-7.example": "10.72.0.32",
 	} {
-		l := &adminv1.Lease{Address: "10.67.0.9", Subnet: "10.67.0.0/24", DeviceName: tt.sent, Hostname: tt.stored}
-		r, err := reservationOf(l)
-		if err != nil || r.GetHostname() != tt.want {
-			t.Errorf("%s: got %q, %v, want %q", tt.sent, r.GetHostname(), err, tt.want)
-		}
+		r.says(0, "device "+name, address)
+		r.says(0, "reservation update "+name+" --note x", "reservation "+address+" .*updated")
 	}
+	r.says(1, "reservation update we --note x", "no device has this name")
+	r.says(1, "reservation delete pos-7 --yes", `is reserved as "Till"`)
+
+	r.says(0, "reservation add --address 10.72.0.33 --hardware @33 --hostname web.b.example", "added")
+	r.says(1, "reservation update web --note y", "use one of web.a.example.* web.b.example")
 }

@@ -93,6 +93,16 @@ func (b Backend) piece(piece []lease.Lease, prefix netip.Prefix, from netip.Addr
 	return piece
 }
 
+// SharersOfCard returns the running leases of other devices that show the card of the lease of a.
+func (b Backend) SharersOfCard(a netip.Addr) (units []string) {
+	b.Cluster.Read(func(v storage.View) {
+		for _, l := range v.SharersOfCard(a) {
+			units = append(units, lease.FormatUnit(l.Addr, l.Bits))
+		}
+	})
+	return units
+}
+
 // Clock returns an estimate of the current cluster time.
 func (b Backend) Clock() lease.Instant {
 	var last lease.Instant

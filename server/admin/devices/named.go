@@ -15,6 +15,7 @@ import (
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
+	"port67/server/admin/configs"
 	"port67/server/admin/reservationapi"
 	"port67/server/admin/reservations"
 	"port67/server/diag/search"
@@ -207,6 +208,11 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string,
 		return nil
 	}
 	r, d, err := s.named(ctx, "key", *key, (*roster).reservedAs)
+	if update != nil && (err != nil || !r.reservedAs(d, *key)) {
+		if *key, err = s.fullName(ctx, *key); err == nil {
+			r, d, err = s.named(ctx, "key", *key, (*roster).reservedAs)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -218,10 +224,11 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string,
 			return errReservedElsewhere(*key, *subnet, others, update)
 		}
 	}
-	// The name that a client sends does not stand for a reservation that has another name.
+	// The name that a client sends does not delete a reservation that has another name.
 	byName := r.reservedAs(d, *key)
 	if all = slices.DeleteFunc(all, func(o *adminv1.Reservation) bool {
-		return !search.For(*key).Is(o.GetName(), o.GetHostname()) && (byName || o.GetName()+o.GetHostname() != "")
+		hasOther := update == nil && o.GetName()+o.GetHostname() != ""
+		return !search.For(*key).Is(o.GetName(), o.GetHostname()) && (byName || hasOther)
 	}); len(all) == 0 && !byName && d.reserved && !search.For(*key).Is(d.name) {
 		return api.ErrNotFound("reservation", *key, fmt.Sprintf("the device that sends this name is reserved as "+
 			"%q: use that name", d.name))
@@ -236,6 +243,39 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string,
 	}
 	return api.ErrField("subnet", "missing: %q has reservations in %s", *key,
 		api.Candidates(all, (*adminv1.Reservation).GetSubnet))
+}
+
+// fullName returns the name of the device that a search for name finds by its whole name, for example with
+// another spelling or with its domain. Reservations come first. It returns name if the search finds nothing.
+func (s *Service) fullName(ctx context.Context, name string) (string, error) {
+	query, err := parseDeviceQuery(name)
+	if err != nil {
+		return "", err
+	}
+	now, err := configs.Current(ctx, s.Backend, true)
+	if err != nil {
+		return "", err
+	}
+	found, _ := s.match(ctx, &now, query)
+	var names []string
+	for _, p := range found.reservations {
+		names = append(names, search.Fold(p.name()))
+	}
+	if len(names) == 0 {
+		for i := range found.leases {
+			names = append(names, search.Fold(found.leases[i].Hostname))
+		}
+	}
+	slices.Sort(names)
+	names = slices.DeleteFunc(slices.Compact(names), func(n string) bool { return n == "" })
+	switch {
+	case len(names) == 0 || slices.Contains(names, search.Fold(name)):
+		return name, nil
+	case len(names) == 1:
+		return names[0], nil
+	}
+	return "", api.ErrField("key", "%.80q matches several devices: use one of %s", name,
+		api.Candidates(names, func(n string) string { return n }))
 }
 
 // errReservedElsewhere returns the error for a device that has only reservations outside subnet.
@@ -366,6 +406,10 @@ func (s *Service) changesFor(r *roster, d *summary, labels map[string]string,
 		return changes, ""
 	} else if sub == nil {
 		return nil, "is in no configured subnet: add its subnet first"
+	}
+	if others := s.SharersOfCard(d.place.addr); len(others) > 0 {
+		return nil, "shares its hardware address with the device at " + others[0] + ": use dhcpctl lease reserve " +
+			"for each address"
 	}
 	made := &adminv1.Reservation{Subnet: sub.Prefix.String(), Name: d.name, Labels: labels}
 	switch {

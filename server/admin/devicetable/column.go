@@ -189,17 +189,16 @@ const infobloxMark = "EA-"
 func columnsOf(headings []string) []Column {
 	infoblox := len(headings) > 0 && isInfoblox(headings[0])
 	out, windows := make([]Column, len(headings)), isWindows(headings)
-	leases := isLeaseList(headings)
+	leases, ofLeases := isLeaseList(headings), leaseHeadingsOf(headings)
 	for i, cell := range headings {
 		cell = csvfile.Unguard(cell)
 		plain := plainHeading(cell)
 		c := Column{Name: cell, index: i, fits: kindOf(plain), exact: true, kind: fieldLabels, Label: cell}
 		key, marked := cutMark(cell, labelMark)
 		own, added := cutMark(cell, infobloxMark)
-		ofLease, isListed := leaseKind(cell)
 		switch {
-		case leases && isListed:
-			c.fits, c.kind = ofLease, fieldNobody
+		case leases && ofLeases[i] != "":
+			c.fits, c.kind = leaseKind(ofLeases[i]), fieldNobody
 		case marked:
 			c.fits, c.Label, c.named = "", key, true
 		case infoblox && added:

@@ -3,8 +3,10 @@ package devicetable
 import (
 	"cmp"
 	"encoding/hex"
+	"iter"
 	"slices"
 	"strings"
+	"sync"
 
 	"port67/internal/csvfile"
 	adminv1 "port67/proto/admin/v1"
@@ -16,31 +18,76 @@ import (
 // A list of leases, as dhcpctl and the console write it, describes more than its reservations: a device may
 // have several rows, and each row has both a device and a place (see the package comment).
 
-// isLeaseList reports whether the headings are those of a list of leases. Some may have been removed.
-func isLeaseList(headings []string) bool {
-	const telling = "start_time last_time end_time booked_time reusable_time relay_agent_info from_backup " +
-		"reservation_name"
-	has := func(heading string) bool { return slices.Contains(headings, heading) }
-	return has("address") && has("client") && has("hardware_address") &&
-		slices.ContainsFunc(headings, func(h string) bool { return isIn(h, telling) })
+// leaseHeadings has the headings of a list of leases, by their plain form.
+var leaseHeadings = sync.OnceValue(func() map[string]string {
+	headings := map[string]string{}
+	fields := (&adminv1.Lease{}).ProtoReflect().Descriptor().Fields()
+	for i := range fields.Len() {
+		name := fields.Get(i).TextName()
+		headings[plainHeading(name)] = name
+	}
+	return headings
+})
+
+// leaseHeading returns the heading of a list of leases that a cell stands for, also if it was retyped, as in
+// "MAC Address". It returns "" for a column that was added.
+func leaseHeading(cell string) string {
+	plain := plainHeading(cell)
+	if heading, ok := leaseHeadings()[plain]; ok {
+		return heading
+	}
+	switch kindOf(plain) {
+	case fieldAddress:
+		return "address"
+	case fieldHardware:
+		return "hardware_address"
+	case fieldClientID:
+		return "client"
+	}
+	return ""
 }
 
-// leaseKind returns the kind of a column in a list of leases. ok is false for a column that was added to it.
-func leaseKind(heading string) (kind string, ok bool) {
+// leaseHeadingsOf returns leaseHeading for each cell. A heading in its original form wins over a retyped one,
+// so that a column such as "mac" can be added beside hardware_address.
+func leaseHeadingsOf(cells []string) []string {
+	headings := make([]string, len(cells))
+	for i, cell := range cells {
+		heading := leaseHeading(cell)
+		if cell == heading || !slices.Contains(cells, heading) && !slices.Contains(headings, heading) {
+			headings[i] = heading
+		}
+	}
+	return headings
+}
+
+// isLeaseList reports whether the headings are those of a list of leases. Some may have been removed.
+func isLeaseList(cells []string) bool {
+	const telling = "last_time booked_time reusable_time relay_agent_info from_backup reservation_name"
+	headings := leaseHeadingsOf(cells)
+	has := func(heading string) bool { return slices.Contains(headings, heading) }
+	// Tables of customers also have a start and an end, but not with our spelling.
+	return has("address") && has("client") && has("hardware_address") &&
+		(slices.ContainsFunc(strings.Fields(telling), has) || slices.Contains(cells, "start_time") ||
+			slices.Contains(cells, "end_time") || has("status") && has("reserved") && has("end_time"))
+}
+
+// leaseKind returns the kind of the column with a heading from leaseHeadingsOf.
+func leaseKind(heading string) string {
 	switch heading {
 	case "address", "subnet", "hostname", "hardware_address":
-		return kindOf(plainHeading(heading)), true
+		return kindOf(plainHeading(heading))
 	case "client":
-		return fieldClientID, true
+		return fieldClientID
 	}
-	return fieldNobody, (&adminv1.Lease{}).ProtoReflect().Descriptor().Fields().ByTextName(heading) != nil
+	return fieldNobody
 }
 
 // leaseList holds the rows of a list of leases that give reservations.
 type leaseList struct {
-	at     map[string]int // the indexes of the columns by heading
-	byCard bool           // the column hardware_address is read
-	best   map[leaseHolder]leaseRow
+	headings []string // of the columns, as from leaseHeadingsOf
+	byCard   bool     // the column hardware_address is read
+	best     map[leaseHolder]leaseRow
+	shared   map[leaseHolder]bool // the cards and GUIDs that several running devices show
 }
 
 // leaseHolder is a device in a subnet, as the holder of an address or of a prefix.
@@ -56,34 +103,93 @@ type leaseRow struct {
 	unit, hardware, clientID string
 	status, last, hostname   string
 	reserved                 bool // both in the row and in the cluster
+	firmware                 bool
+	shared                   bool // another running device shows its card
 }
 
 // openLeases finds the current address and the current prefix of each device.
 func (r *Reader) openLeases() {
-	list := &leaseList{at: map[string]int{}, best: map[leaseHolder]leaseRow{}}
+	list := &leaseList{headings: leaseHeadingsOf(r.head.headings), best: map[leaseHolder]leaseRow{}}
 	for _, c := range r.Columns {
-		list.at[c.Name] = c.index
-		list.byCard = list.byCard || c.Name == "hardware_address" && c.kind == fieldHardware
+		list.byCard = list.byCard || list.headings[c.index] == "hardware_address" && c.kind == fieldHardware
 	}
 	r.leases = list
 	r.Remarks = append(r.Remarks, "the table is a list of leases, so the column client is read only in rows "+
-		"without a usable hardware_address")
-	s := r.scanner()
-	for n := 0; n <= RowsMax && s.Next(); n++ {
-		if s.Number <= r.head.number || isComment(s.Cells) {
-			continue
-		}
-		l := r.leaseIn(s)
+		"without a hardware_address of their own")
+	list.shared = r.sharedCards()
+	for l := range r.leaseRows() {
+		l = list.identified(l)
 		if best, known := list.best[l.leaseHolder]; l.isGranted() && (!known || l.outranks(&best)) {
 			list.best[l.leaseHolder] = l
 		}
 	}
 }
 
-// leaseIn reads the current row.
+// leaseRows yields all rows.
+func (r *Reader) leaseRows() iter.Seq[leaseRow] {
+	return func(yield func(leaseRow) bool) {
+		s := r.scanner()
+		for n := 0; n <= RowsMax && s.Next(); n++ {
+			if s.Number > r.head.number && !isComment(s.Cells) && !yield(r.leaseIn(s)) {
+				return
+			}
+		}
+	}
+}
+
+// sharedCards returns the cards that several running devices show, as behind a wireless bridge. The table may
+// have only one of these devices, and the cluster may have none.
+func (r *Reader) sharedCards() map[leaseHolder]bool {
+	first, shared := map[leaseHolder]string{}, map[leaseHolder]bool{}
+	for l := range r.leaseRows() {
+		if !l.isRunning() || l.firmware || l.device == "" {
+			continue
+		}
+		id, known := first[l.leaseHolder]
+		if !known {
+			first[l.leaseHolder] = l.clientID
+		}
+		if known && l.isOtherThan(id) || r.opt.SharesCard != nil && r.opt.SharesCard(l.unit) {
+			shared[l.leaseHolder] = true
+		}
+	}
+	return shared
+}
+
+// isOtherThan reports whether l belongs to another device than a row with the same card and the identifier
+// id. The owner of a card sends its hardware address as the identifier, or none.
+func (l *leaseRow) isOtherThan(id string) bool {
+	if l.hardware == "" {
+		return lease.OtherPorts(keyOf(id), keyOf(l.clientID))
+	}
+	isOwner := func(id string) bool { return id == "" || id == "01"+strings.ReplaceAll(l.hardware, ":", "") }
+	return id != l.clientID && (!isOwner(id) || !isOwner(l.clientID))
+}
+
+// keyOf returns the Key of a client identifier in a row. A DUID has a prefix, and gives no octets.
+func keyOf(clientID string) lease.Key {
+	id, _ := hex.DecodeString(clientID)
+	return lease.ClientIDKey(id)
+}
+
+// identified returns l with the identifier by which its device is reserved.
+func (list *leaseList) identified(l leaseRow) leaseRow {
+	if l.shared = list.shared[l.leaseHolder]; l.shared {
+		l.hardware = ""
+		l.device = l.clientID
+	} else if l.hardware != "" {
+		l.clientID = ""
+	}
+	if l.subnet == "" || l.device == "" { // Nothing shows that another row is about the same device and link.
+		l.device = l.unit
+	}
+	return l
+}
+
+// leaseIn reads the current row, with both identifiers.
 func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 	cell := func(heading string) string {
-		if i, ok := r.leases.at[heading]; ok && i < len(s.Cells) {
+		if i := slices.Index(r.leases.headings, heading); i >= 0 && i < len(s.Cells) {
 			return strings.Clone(r.plain(s.Cells[i][:min(len(s.Cells[i]), 2*CellMax)]))
 		}
 		return ""
@@ -98,13 +204,8 @@ func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 	if !r.leases.byCard {
 		l.hardware = ""
 	}
-	if l.hardware != "" {
-		l.clientID = ""
-	}
+	l.firmware = strings.HasPrefix(cell("vendor_class"), "PXEClient")
 	l.leaseHolder = leaseHolder{cell("subnet"), l.describeDevice(), strings.Contains(l.unit, "/")}
-	if l.subnet == "" || l.device == "" { // Nothing shows that another row is about the same device and link.
-		l.device = l.unit
-	}
 	// A spreadsheet may translate true and false.
 	yes, err := truthOf(cell("reserved"))
 	l.reserved = (yes || err != nil) && r.opt.Reserved != nil && r.opt.Reserved(l.unit)
@@ -114,10 +215,12 @@ func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 // describeDevice returns a text that is the same for all rows of a device. The firmware and the system of an
 // InfiniBand port build different client identifiers from its GUID.
 func (l *leaseRow) describeDevice() string {
-	id, _ := hex.DecodeString(l.clientID) // A DUID has a prefix, and gives no octets.
-	guid := lease.GUIDOf(lease.ClientIDKey(id), "")
+	guid := lease.GUIDOf(keyOf(l.clientID), "")
 	return cmp.Or(l.hardware, config.FormatHardware([]byte(guid)), l.clientID)
 }
+
+// isRunning reports whether the client may still use the address.
+func (l *leaseRow) isRunning() bool { return l.status == "bound" || l.status == "" }
 
 // isGranted reports whether the client has or had the address.
 func (l *leaseRow) isGranted() bool { return l.status != "offered" && l.status != "declined" }
@@ -142,7 +245,7 @@ func (list *leaseList) partner(l *leaseRow) (leaseRow, bool) {
 
 // leaseRow calls yield for the reservation of the current row, or skips the row.
 func (r *Reader) leaseRow(s *csvfile.Scanner, yield func(Row, *Layout) error) error {
-	l := r.leaseIn(s)
+	l := r.leases.identified(r.leaseIn(s))
 	partner, joined := r.leases.partner(&l)
 	switch best, known := r.leases.best[l.leaseHolder]; {
 	case !l.isGranted():
@@ -150,6 +253,14 @@ func (r *Reader) leaseRow(s *csvfile.Scanner, yield func(Row, *Layout) error) er
 		return nil
 	case l.reserved:
 		r.skip(s.Number, "its address is reserved already", "their addresses are reserved already")
+		return nil
+	case l.shared && l.clientID == "":
+		r.skip(s.Number, "its device shares a hardware address, and sends no client identifier",
+			"their devices share a hardware address, and send no client identifier")
+		return nil
+	case l.shared && !l.isRunning():
+		r.skip(s.Number, "its lease has ended, and several devices share its hardware address",
+			"their leases have ended, and several devices share their hardware addresses")
 		return nil
 	case known && best.number != s.Number:
 		r.skip(s.Number, "another row has the current lease of its device",
@@ -178,18 +289,18 @@ func (r *Reader) leaseRow(s *csvfile.Scanner, yield func(Row, *Layout) error) er
 // rewrite gives the values in the current row the form that they have in other tables.
 func (r *Reader) rewrite(s *csvfile.Scanner, l *leaseRow) {
 	for _, c := range r.Columns {
-		switch {
+		switch heading := r.leases.headings[c.index]; {
 		case c.index >= len(s.Cells):
-		case c.Name == "hardware_address" && c.kind == fieldHardware:
+		case heading == "hardware_address" && c.kind == fieldHardware:
 			s.Cells[c.index] = l.hardware
-		case c.Name == fieldHostname && c.kind == fieldHostname:
+		case heading == fieldHostname && c.kind == fieldHostname:
 			s.Cells[c.index] = cmp.Or(s.Cells[c.index], l.hostname)
-		case c.Name == "client" && c.kind == fieldClientID:
+		case heading == "client" && c.kind == fieldClientID:
 			s.Cells[c.index] = l.clientID
 			if l.clientID != "" && !strings.HasPrefix(l.clientID, duidMark) {
 				s.Cells[c.index] = "hex:" + l.clientID
 			}
-		case c.Name == c.kind && (c.kind == "circuit_id" || c.kind == "remote_id"):
+		case heading == c.kind && (c.kind == "circuit_id" || c.kind == "remote_id"):
 			s.Cells[c.index] = config.FormatRelayValue(r.plain(s.Cells[c.index]))
 		}
 	}

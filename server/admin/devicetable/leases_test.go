@@ -79,6 +79,67 @@ func TestRead_ListOfLeases(t *testing.T) {
 	}
 }
 
+// reservationsIn returns the address and the identifiers of each reservation in a table.
+func reservationsIn(t *testing.T, text string, opt Options) (got []string) {
+	t.Helper()
+	table, err := Read([]byte(text), opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range table.Rows {
+		r := row.Reservation
+		got = append(got, fmt.Sprint(r.GetAddress(), r.GetHardware(), r.GetClientId(), r.GetCircuitId()))
+	}
+	return got
+}
+
+func TestRead_DevicesThatShareACard(t *testing.T) {
+	const head = "address,status,client,hardware_address,subnet,last_time\n"
+	const rest = ",02:67:00:00:00:01,10.0.0.0/24,2027-01-05T10:00:00Z\n"
+	const port = ",,10.0.0.0/24,2027-01-05T10:00:00Z\n"
+	for _, c := range []struct{ name, rows, want string }{
+		{
+			"two identifiers", "10.0.0.5,bound,id:00aa" + rest + "10.0.0.6,bound,id:00bb" + rest,
+			"10.0.0.5[] [00aa] [], 10.0.0.6[] [00bb] []",
+		},
+		{
+			"one without an identifier", "10.0.0.5,bound,hw:1:02:67:00:00:00:01" + rest + "10.0.0.6,bound,id:00bb" + rest,
+			"10.0.0.6[] [00bb] []",
+		},
+		{
+			"one has ended", "10.0.0.5,expired,id:00aa" + rest + "10.0.0.6,bound,id:00bb" + rest,
+			"10.0.0.6[02:67:00:00:00:01] [] []",
+		},
+		{
+			"only the cluster knows the other", "10.0.0.9,bound,id:00aa" + rest + "10.0.0.6,expired,id:00cc" + rest,
+			"10.0.0.9[] [00aa] []",
+		},
+		{
+			"two ports", "10.0.0.5,bound,id:ff0000000100030020b83fd203004a68aa" + port +
+				"10.0.0.6,bound,id:ff0000000200030020b83fd203004a68aa" + port,
+			"10.0.0.5[] [ff0000000100030020b83fd203004a68aa] [], 10.0.0.6[] [ff0000000200030020b83fd203004a68aa] []",
+		},
+	} {
+		opt := Options{SharesCard: func(unit string) bool { return unit == "10.0.0.9" }}
+		if got := strings.Join(reservationsIn(t, head+c.rows, opt), ", "); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestRead_ListOfLeasesWithRetypedHeadings(t *testing.T) {
+	_, rows, _ := strings.Cut(leaseTable, "\n")
+	want := reservationsIn(t, leaseTable, Options{})
+	for _, head := range []string{
+		"Address,Status,Client,Hardware Address,Hostname,Subnet,Reserved,Last Time,Circuit ID,DUID,Vendor Class",
+		"IP address,STATUS,Client ID,MAC,Host name,subnet,reserved,last-time,circuit_id,duid,vendor_class",
+	} {
+		if got := reservationsIn(t, head+"\n"+rows, Options{}); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", head, got, want)
+		}
+	}
+}
+
 func TestRead_GUIDs(t *testing.T) {
 	for _, text := range []string{
 		"ip,Port GUID\n10.0.0.5,0xb83fd203004a68aa\n",

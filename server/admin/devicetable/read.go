@@ -93,6 +93,8 @@ type Options struct {
 	// Reserved reports whether an address or a prefix has a reservation that a list of leases must leave alone.
 	// It may be nil.
 	Reserved func(unit string) bool
+	// SharesCard reports whether another running device shows the card of the lease of an address or a prefix.
+	SharesCard func(unit string) bool
 	// Earlier is nil unless the table is that of a source. It requires Stored.
 	Earlier Earlier
 }

@@ -121,7 +121,9 @@ func (s *Service) GetLease(ctx context.Context, req *adminv1.GetLeaseRequest,
 	if begun := s.journalStart(ctx, &k.lease); begun != 0 {
 		l.StartTime = api.TimeOf(begun)
 	}
-	return &adminv1.GetLeaseResponse{Lease: l, LastMessage: s.lastOfHolder(ctx, &k, l)}, nil
+	resp := &adminv1.GetLeaseResponse{Lease: l, LastMessage: s.lastOfHolder(ctx, &k, l)}
+	resp.CardSharedWith = s.SharersOfCard(k.lease.Addr)
+	return resp, nil
 }
 
 // JournalTimeout is the timeout for looking up a lease's start in this node's journal. outageMax is the extra

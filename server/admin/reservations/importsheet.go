@@ -60,6 +60,7 @@ func (s *Service) ImportReservations(ctx context.Context, req *adminv1.ImportRes
 		return nil, err
 	}
 	options.Reserved = s.isReserved
+	options.SharesCard = func(unit string) bool { return len(s.SharersOfCard(api.StartOf(unit))) > 0 }
 	if err := memory.parsing(ctx, req.GetTable()); err != nil {
 		return nil, err
 	}

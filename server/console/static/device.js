@@ -12,7 +12,7 @@ import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { keep } from "./refresh.js";
 import { readableKey, relayValue } from "./relayids.js";
-import { reservationOf, reservationTable, reserve } from "./reservations.js";
+import { ownReservationOf, reservationTable, reserve } from "./reservations.js";
 import { mayIn } from "./rights.js";
 import { allSubnets } from "./search.js";
 import { subnetTable, subnetsWith } from "./subnets.js";
@@ -313,19 +313,17 @@ function mayReserve(d) {
 function reserveButton(d) {
   const usable = d.leases.filter((l) => l.status !== "LEASE_STATUS_DECLINED" && !l.reserved);
   const l = usable.find((l) => isBound(l) && !l.address.includes(":")) ?? usable[0];
-  const values = l
-    ? reservationOf(l.address, l)
-    : {
-        hardware: [d.hardware_address].filter(Boolean),
-        client_id: d.hardware_address ? [] : ["duid:" + d.duid],
-      };
-  return el("button",
-    {
-      onclick: () =>
-        reserve({ ...values, hostname: d.sent_name ? "" : d.hostname, name: d.sent_name },
-          d.forecasts.find((f) => f.subnet)?.subnet),
-    },
-    "Reserve…");
+  const propose = async () => {
+    const values = l
+      ? await ownReservationOf(l.address, l)
+      : {
+          hardware: [d.hardware_address].filter(Boolean),
+          client_id: d.hardware_address ? [] : ["duid:" + d.duid],
+        };
+    return reserve({ ...values, hostname: d.sent_name ? "" : d.hostname, name: d.sent_name },
+      d.forecasts.find((f) => f.subnet)?.subnet);
+  };
+  return el("button", { onclick: propose }, "Reserve…");
 }
 
 /**

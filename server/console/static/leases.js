@@ -7,7 +7,7 @@ import { deviceOf, leasesOf, pageOf, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
 import { relayValue } from "./relayids.js";
-import { change, clientOf, end, reservationOf, reserve } from "./reservations.js";
+import { change, clientOf, end, ownReservationOf, reserve } from "./reservations.js";
 import { mayAt, mayChangeReservation } from "./rights.js";
 import { lister, search, searchField, subnetChoice } from "./search.js";
 import { keepTable, table } from "./table.js";
@@ -260,7 +260,7 @@ function leaseActions(address, l, reserved, { subnet, in_pool: inPool }) {
     items.push([title, () => ask(question, content, title, act, grave), grave]);
   };
   if (mayAt("ROLE_EDITOR", place) && subnet && !reserved && !declined) {
-    items.push(["Reserve", () => reserve(reservationOf(address, l ?? { subnet }))]);
+    items.push(["Reserve", async () => reserve(await ownReservationOf(address, l ?? { subnet }))]);
   }
   if (!mayAt("ROLE_OPERATOR", place)) return items;
   if (bound) {

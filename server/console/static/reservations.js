@@ -1,5 +1,5 @@
 // The reservations page, and the dialogs that change reservations. The lease pages also use these dialogs.
-import { consult, may, query, read } from "./api.js";
+import { consult, get, may, pathOf, query, read } from "./api.js";
 import {
   blockedLine,
   blocksOf,
@@ -293,7 +293,7 @@ function suggestion(input, subnet) {
  * there is one.
  * @type {(address: string, l?: Message) => Message}
  */
-export const reservationOf = (address, l) => ({
+const reservationOf = (address, l) => ({
   ...(address.includes("/") ? { prefix: address, subnet: l?.subnet } : { address }),
   // The host name of a lease may be the form for the DNS, such as xxx for a name in another script.
   ...(l?.reservation_name || !l?.device_name || l.device_name === l.hostname
@@ -309,6 +309,21 @@ export const reservationOf = (address, l) => ({
           ? [l.client.slice("id:".length)]
           : [],
 });
+
+/**
+ * ownReservationOf is reservationOf, but names the client identifier instead of a hardware address that other
+ * running devices show too, as behind a wireless bridge.
+ * @type {(address: string, l?: Message) => Promise<Message>}
+ */
+export async function ownReservationOf(address, l) {
+  const values = reservationOf(address, l);
+  if (!l?.hardware_address) return values;
+  // If the node does not answer, the dialog says so when it is sent.
+  const found = await get(pathOf("leases", address), { stale: true }).catch(() => null);
+  if (!found?.card_shared_with.length) return values;
+  const id = l.client.startsWith("id:") ? l.client.slice("id:".length) : l.duid && "duid:" + l.duid;
+  return { ...values, hardware: [], client_id: [id].filter(Boolean) };
+}
 
 /** @param {string[]} warnings */
 const noticed = (warnings) =>
