@@ -271,6 +271,9 @@ func (s *State) changeAccess(c Command) Result {
 		why, refusal = s.access.Add(s.clock, c.Token), BadToken
 	case RevokeAPIToken:
 		s.access.Revoke(c.Hash)
+		if !s.before(feature.Withdrawals) {
+			s.endTokens(func(t Token) bool { return t.Hash == c.Hash })
+		}
 	}
 	if why != "" {
 		return refuse(refusal, why)

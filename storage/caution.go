@@ -23,32 +23,37 @@ import (
 // its change refused, and a program that remembers a lost event position must list everything again. A
 // program that remembers a lost audit number gets all records of the new cluster.
 //
-// The credentials of administrators work only after a confirmation, because a credential that the old cluster
-// has revoked could create lasting access. Only the local socket confirms them, so no restored credential can
-// confirm itself. Other tokens work, because a sync may be what repairs the site. --until takes from the
-// later entries only what removes access, because the operator may want to undo the rest. A deleted account
-// then exists, but is disabled and has no tokens. An account that lost rights has only those that it had both
-// before and after that change, and an account whose password was changed has no password. If the account
-// "first" was restricted or disabled, so is the new admin.crt.
+// All credentials work only after a confirmation, because the old cluster may have revoked any of them, and
+// every role reads or changes something. They are not revoked, because every program would then need a new
+// token during an outage. Only the local socket confirms them, so no restored credential can confirm itself.
+//
+// --until takes from the later entries only what removes access, because the operator may want to undo the
+// rest. A deleted account then exists, but is disabled and has no tokens. An account that lost rights has
+// only those that it had both before and after that change, and an account whose password was changed has no
+// password. If the account "first" was restricted or disabled, so is the new admin.crt.
 //
 // A boot script gets no label of a reservation whose revision is below the floor, until its source sends a
-// table. A missing script delays a boot, but an outdated script can wipe a disk. Classes and options keep
-// these labels, because DHCP must not wait for a person, and because a missing class can start an
-// installation, too.
+// table. A missing script delays a boot, but an outdated script can wipe a disk. For the same reason, a reply
+// lacks the boot file and the options that labels choose. The machine is not treated as one without labels,
+// because a missing label can start an installation too. Its labels still select its pool and the options
+// that configure its network, because DHCP must not wait for a person.
 
 // caution holds the precautions against what the old cluster has done after the backup, apart from granting
-// leases (level 11). Only a restore sets them, and DHCP does not depend on them. The slices are never changed
-// in place.
+// leases (level 11). Only a restore sets them, and no lease depends on them. The slices are never changed in
+// place.
 type caution struct {
 	// floor is above every number that the old cluster has given out, and below every number that this cluster
 	// gives out. It is 0 unless the cluster was restored.
 	floor uint64
-	// credentials are those of the restored administrators, until somebody confirms them.
+	// credentials are those of the restored accounts, until somebody confirms them.
 	credentials access.Credentials
 	// labels is true until somebody confirms the labels of all restored reservations. heard names the sources
 	// that have sent a table meanwhile.
 	labels bool
 	heard  []string
+	// options is true if the wait of the labels includes the options that they choose. A restore below
+	// feature.Withdrawals does not set it, so that an upgrade takes no option from a running site.
+	options bool
 }
 
 const (
@@ -82,8 +87,13 @@ func (s *State) beginCaution(floor uint64, wall int64) {
 	}
 	s.recovery.caution = caution{
 		floor:       floor,
-		credentials: s.access.OfAdministrators(),
+		credentials: s.access.Credentials(access.Viewer),
 		labels:      s.reservations.Any(),
+		options:     s.reservations.Any(),
+	}
+	if s.before(feature.Withdrawals) {
+		s.recovery.caution.credentials = s.access.Credentials(access.Administrator)
+		s.recovery.caution.options = false
 	}
 	s.confirmRestore(s.recovery.evidence.confirmed)
 	s.reservations.SetCounters(floor, floor)
@@ -118,7 +128,7 @@ func (h *restoreEvidence) foreseeAccount(a access.Account) {
 // ConfirmRestore is the command that releases what a restore has withheld, because an operator states that
 // it was not withdrawn after the backup.
 type ConfirmRestore struct {
-	Credentials bool // of the administrators
+	Credentials bool // of all accounts
 	Labels      bool // of all reservations
 }
 
@@ -137,6 +147,7 @@ func (s *State) confirmRestore(c ConfirmRestore) Result {
 	}
 	if c.Labels {
 		s.recovery.caution.labels = false
+		s.recovery.caution.options = false
 		s.recovery.caution.heard = nil
 	}
 	s.settled.changed()
@@ -153,12 +164,24 @@ type OldLabels struct {
 	config  *config.Compiled
 }
 
-// OldLabels returns the labels that a restore withholds from boot scripts.
+// OldLabels returns the labels that a restore withholds.
 func (v View) OldLabels() OldLabels { return OldLabels{v.s.recovery.caution, v.s.config} }
 
 // Unconfirmed reports whether the labels of the restore wait for a confirmation. Has may still be false for
 // all records.
 func (o OldLabels) Unconfirmed() bool { return o.caution.labels }
+
+// InOptions reports whether the options that these labels choose are withheld too.
+func (o OldLabels) InOptions() bool { return o.caution.options }
+
+// WithholdsOptions reports whether the client of r gets no options that labels choose. r may be nil.
+func (v View) WithholdsOptions(r *config.CompiledReservation) bool {
+	if r == nil || !v.s.recovery.caution.options {
+		return false
+	}
+	record, stored := v.Reservations().Get(r.Record)
+	return stored && v.OldLabels().Has(&record)
+}
 
 // Awaits reports whether the next table of a source confirms labels.
 func (o OldLabels) Awaits(source string) bool {
@@ -185,6 +208,9 @@ func (s *State) noteTable(source string) {
 	}
 }
 
+// labelsAndOptions is the stored form of caution.labels if caution.options is set too.
+const labelsAndOptions = 2
+
 // append appends c for snapshots and digests; nothing unless the cluster was restored.
 func (c *caution) append(b []byte) []byte {
 	if c.floor == 0 {
@@ -195,7 +221,11 @@ func (c *caution) append(b []byte) []byte {
 	for i := range c.credentials {
 		b = append(b, c.credentials[i][:]...)
 	}
-	b = appendBool(b, c.labels)
+	if c.options {
+		b = append(b, labelsAndOptions)
+	} else {
+		b = appendBool(b, c.labels)
+	}
 	b = binary.AppendUvarint(b, uint64(len(c.heard)))
 	for _, source := range c.heard {
 		b = appendText(b, source)
@@ -210,7 +240,12 @@ func parseCaution(p *parser) (c caution) {
 		copy(hash[:], p.take(sha256.Size))
 		c.credentials = append(c.credentials, hash)
 	}
-	c.labels = p.bool()
+	withheld := p.uvarint()
+	if withheld > labelsAndOptions {
+		p.fail(errNumber)
+	}
+	c.labels = withheld > 0
+	c.options = withheld == labelsAndOptions
 	for range p.count() {
 		c.heard = append(c.heard, p.text())
 	}

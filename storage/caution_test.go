@@ -110,8 +110,20 @@ func TestRestore_SnapshotHasWhatWaits(t *testing.T) {
 		w.must(c.confirm)
 		v := w.restored().view()
 		credentials, labels := len(v.WaitingCredentials()) > 0, v.OldLabels().Awaits("")
-		if credentials != c.credentials || labels != c.labels || v.OldLabels().Awaits("netbox") {
+		if credentials != c.credentials || labels != c.labels || v.OldLabels().Awaits("netbox") ||
+			v.OldLabels().InOptions() != c.labels {
 			t.Errorf("after %+v: credentials wait: %t, labels wait: %t", c.confirm, credentials, labels)
+		}
+	}
+}
+
+func TestRevokeAPIToken_EndsAJoinTokenFromItsLevel(t *testing.T) {
+	for level, want := range map[uint32]int{feature.Withdrawals - 1: 1, feature.Withdrawals: 0} {
+		w := newWorldAt(t, level, office())
+		w.must(AddToken{Hash: [32]byte{7}, Expires: w.s.clock + 600})
+		w.must(RevokeAPIToken{Hash: [32]byte{7}})
+		if got := len(w.view().Tokens()); got != want {
+			t.Errorf("level %d: got %d join tokens, want %d", level, got, want)
 		}
 	}
 }

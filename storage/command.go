@@ -285,7 +285,7 @@ type (
 	// AddAPIToken adds an API token for an account. Token.Created is set when the command is applied.
 	AddAPIToken struct{ Token access.Token }
 
-	// RevokeAPIToken deletes an API token. It also ends a login.
+	// RevokeAPIToken deletes an API token. It also ends a login or a join token.
 	RevokeAPIToken struct{ Hash [32]byte }
 
 	// LeadZones begins a new term in which Node, the leader, writes names into the zones of DNS servers.

@@ -3,6 +3,8 @@ package journal
 import (
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 
 	"port67/storage/disk"
 	"port67/storage/history"
@@ -20,9 +22,13 @@ func (j *Journal) Follow(after history.Position) (next func() ([]history.Entry, 
 	if err := j.catchUp(); err != nil {
 		return nil, err
 	}
-	at, whole := j.store.Seek(after.Index)
+	index := after.Index
+	if after.Ordinal == math.MaxUint32 { // The caller has all events of that entry.
+		index++
+	}
+	at, whole := j.store.Seek(index)
 	if !whole {
-		return nil, fmt.Errorf("%w: its history begins later", history.ErrMissed)
+		return nil, j.missedAfter(index, "its history begins later")
 	}
 	return j.reader(at, after), nil
 }
@@ -44,32 +50,55 @@ func (j *Journal) FollowOldest() (next func() ([]history.Entry, error), err erro
 	return j.reader(at, after), nil
 }
 
+// missedAfter returns the error for a reader that can continue only with the next segment after an index.
+func (j *Journal) missedAfter(index uint64, cause string) error {
+	for _, s := range slices.Backward(j.store.Segments()) {
+		switch {
+		case s.First.Index <= index:
+		case s.Gap:
+			return &history.MissedError{Cause: cause, Last: s.First.Index}
+		default:
+			return &history.MissedError{Cause: cause, Last: s.First.Index - 1}
+		}
+	}
+	return fmt.Errorf("%w: %s", history.ErrMissed, cause)
+}
+
 // reader returns the function of Follow. at is a place before the first event that comes after the position.
+// The function returns the events before a gap, and then the error.
 func (j *Journal) reader(at disk.Place, after history.Position) func() ([]history.Entry, error) {
+	var gap error
+	passed := after.Index
+	if after.Ordinal == math.MaxUint32 {
+		passed++
+	}
 	return func() ([]history.Entry, error) {
 		if err := j.catchUp(); err != nil {
 			return nil, err
 		}
-		for {
+		for gap == nil {
 			var found []history.Entry
-			gap := false
 			reached, err := j.store.Read(at, func(f disk.Frame) {
-				gap = gap || f.Gap != nil && f.Index > after.Index
-				found = appendAfter(found, f, after, j.calendar.Load())
+				if gap == nil && f.Gap != nil && f.Index > after.Index {
+					gap = &history.MissedError{Cause: "its history has a gap", Last: f.Index}
+				}
+				if gap == nil {
+					found = appendAfter(found, f, after, j.calendar.Load())
+					passed = max(passed, f.Index)
+				}
 			})
 			switch {
 			case errors.Is(err, disk.ErrGone), errors.Is(err, disk.ErrDamaged):
-				return nil, fmt.Errorf("%w: %w", history.ErrMissed, err)
+				return nil, j.missedAfter(passed, err.Error())
 			case err != nil:
 				return nil, err
-			case gap:
-				return nil, fmt.Errorf("%w: its history has a gap", history.ErrMissed)
 			case len(found) > 0 || reached == at:
 				at = reached
 				return found, nil
 			}
 			at = reached
 		}
+		return nil, gap
 	}
 }
 

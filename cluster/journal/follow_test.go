@@ -155,3 +155,41 @@ func TestFollowOldest(t *testing.T) {
 		t.Errorf("at a later gap: %v, want ErrMissed", err)
 	}
 }
+
+// A reader gets the events before a gap, and continues with the first event that the journal has after it.
+func TestFollow_NamesWhereEventsContinue(t *testing.T) {
+	w := newWorld(t)
+	w.max = 1
+	_ = w.Close()
+	w.start() // This journal keeps only its newest segment.
+	resume := func(err error) []history.Position {
+		t.Helper()
+		missed, ok := errors.AsType[*history.MissedError](err)
+		if !ok {
+			t.Fatalf("got %v, want a MissedError", err)
+		}
+		return w.follow(t, history.Position{Index: missed.Last, Ordinal: math.MaxUint32}).positions()
+	}
+	w.bind(1, 1000, 1)
+	w.Restored(10, 1001)
+	w.bind(11, 1002, 2)
+	f := w.follow(t, history.Position{})
+	if got, err := f.next(); len(got) != 1 || err != nil {
+		t.Fatalf("before the gap: got %v, %v, want one event", got, err)
+	}
+	_, err := f.next()
+	if got := resume(err); !slices.Equal(got, []history.Position{{Index: 11}}) {
+		t.Errorf("after the gap: got %v, want the event of entry 11", got)
+	}
+	for index := uint64(12); w.store.Segments()[0].First.Index == 1 || len(w.store.Segments()) > 1; index++ {
+		w.bind(index, 1002, 1, 2, 3, 4, 5, 6, 7, 8)
+		if err := w.store.Flush(false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err = w.Follow(history.Position{Index: 11})
+	want := history.Position{Index: w.store.Segments()[0].First.Index}
+	if got := resume(err); len(got) == 0 || got[0] != want {
+		t.Errorf("after a deleted segment: got %d events, want them from %v on", len(got), want)
+	}
+}

@@ -85,8 +85,8 @@ backups, once the new backup is complete.
 With --incremental, the file contains only the changes since the newest backup in the
 directory. Incremental backups are fast and small enough to create every minute, and a
 restore applies all of them. If there is no backup yet, a full backup is created
-instead. If the node does not know where the newest backup ends, the command fails until
-that backup is an hour old, and then creates a full backup.
+instead. If the node does not know where the newest backup ends, the command creates a
+full backup whose name ends in _extra.backup, and which does not count towards --keep.
 
 Store the identity (the private age key) or the passphrase separately from the backups.
 You need this secret to restore, and anybody who has both the secret and a backup can
@@ -131,7 +131,7 @@ func backupCreate(inv *invocation.Invocation) *cobra.Command {
 			if incremental {
 				name, a, err = fetchChanges(inv, c, req, dir)
 			} else {
-				name, a, err = fetchBackup(inv, c, req, name, dir)
+				name, a, err = fetchBackup(inv, c, req, name, dir, (*backup.Manifest).Name)
 			}
 			if err != nil {
 				return err
@@ -164,11 +164,6 @@ func acceptChanges(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(name)
 }
 
-// fullBackupPause is the minimum age of the newest backup before a full backup replaces an incremental backup
-// that the node cannot create. With a full backup every minute, --keep would delete the backups of earlier
-// days.
-const fullBackupPause = time.Hour
-
 // fetchChanges writes an incremental backup with the changes since the newest backup in dir. If there is no
 // backup, or the node does not know where it ends, fetchChanges writes a full backup as the base for the next
 // changes.
@@ -186,19 +181,18 @@ func fetchChanges(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Cre
 	for i := range newest {
 		req.After = append(req.After, &adminv1.BackupEnd{Index: newest[i].Index, Digest: newest[i].Digest})
 	}
-	name, a, err := fetchBackup(inv, c, req, "", dir)
-	if status.Code(err) != codes.FailedPrecondition || len(newest) == 0 ||
-		time.Since(newest[len(newest)-1].Created) < fullBackupPause {
+	name, a, err := fetchBackup(inv, c, req, "", dir, (*backup.Manifest).Name)
+	if status.Code(err) != codes.FailedPrecondition || len(newest) == 0 {
 		return name, a, err
 	}
 	req.After = nil
-	return fetchBackup(inv, c, req, "", dir)
+	return fetchBackup(inv, c, req, "", dir, (*backup.Manifest).ExtraName)
 }
 
-// fetchBackup writes a backup to the file name or, if name is empty, to a file with a generated name in dir.
+// fetchBackup writes a backup to the file name or, if name is empty, to the file in dir that nameOf names.
 // It returns the file's name.
 func fetchBackup(inv *invocation.Invocation, c *cobra.Command, req *adminv1.CreateBackupRequest, name,
-	dir string,
+	dir string, nameOf func(*backup.Manifest) string,
 ) (_ string, a *backup.Archive, err error) {
 	if dir == "" {
 		dir = filepath.Dir(name)
@@ -225,7 +219,7 @@ func fetchBackup(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Crea
 		return "", nil, err
 	}
 	if name == "" {
-		name = filepath.Join(dir, a.Name())
+		name = filepath.Join(dir, nameOf(&a.Manifest))
 	}
 	if err = cli.CheckNew(name); err == nil {
 		err = os.Rename(f.Name(), name)

@@ -20,12 +20,12 @@ func clusterRecoveryConfirm(inv *invocation.Invocation) *cobra.Command {
 withheld because they may have been withdrawn after the backup. With --dry-run, the
 command only lists them.
 
-With --credentials, the passwords and tokens of the restored administrators work again,
+With --credentials, the passwords and tokens of the restored accounts work again,
 and so does single sign-on to their accounts. First disable the accounts and revoke the
 tokens that were withdrawn after the backup. --credentials works only on the local socket.
 
-With --labels, boot scripts read the labels of all restored reservations again. First
-remove the labels that were removed after the backup, because an old label can cause a
+With --labels, boot scripts and options use the labels of all restored reservations again.
+First repeat the changes of labels since the backup, because an old label can cause a
 machine to be reinstalled.`,
 		Example: `  dhcpctl cluster recovery confirm --credentials --labels --dry-run
   dhcpctl cluster recovery confirm --credentials`,
@@ -37,7 +37,7 @@ machine to be reinstalled.`,
 			return confirmRestore(inv, c, req)
 		},
 	})
-	c.Flags().BoolVar(&req.Credentials, "credentials", false, "confirm the credentials of the administrators")
+	c.Flags().BoolVar(&req.Credentials, "credentials", false, "confirm the credentials of all accounts")
 	c.Flags().BoolVar(&req.Labels, "labels", false, "confirm the labels of all reservations")
 	return c
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -259,11 +260,7 @@ func printHoldings(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Li
 			}
 		}
 		if len(held) == 0 {
-			nobody := "  nobody had it, as far as the journal shows"
-			if req.GetClient() != "" {
-				nobody = "  had no address, as far as the journal shows"
-			}
-			held = append(held, nobody)
+			held = append(held, "  "+describeNoHolding(req, resp))
 		}
 		_, err := fmt.Fprintln(inv.Out, strings.Join(append(held, past...), "\n"))
 		if resp.GetMoreHoldings() {
@@ -273,6 +270,23 @@ func printHoldings(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Li
 		journalNotes(inv, resp)
 		return err
 	})
+}
+
+// describeNoHolding says what it means that the journal shows no holder at the time of the request.
+func describeNoHolding(req *adminv1.ListLeaseHistoryRequest, resp *adminv1.ListLeaseHistoryResponse) string {
+	at := req.GetAt().GetSeconds()
+	inGap := slices.ContainsFunc(resp.GetGaps(), func(g *adminv1.HistoryGap) bool {
+		return g.GetBeginTime().GetSeconds() <= at && (g.GetEndTime() == nil || at < g.GetEndTime().GetSeconds())
+	})
+	switch {
+	case resp.GetBeginTime() == nil || at < resp.GetBeginTime().GetSeconds():
+		return "not known, because the journal begins later"
+	case inGap:
+		return "not known, because the journal has a gap at that time"
+	case req.GetClient() != "":
+		return "had no address, as far as the journal shows"
+	}
+	return "nobody had it, as far as the journal shows"
 }
 
 // holdingLine describes a current or past holder of an address in one line.

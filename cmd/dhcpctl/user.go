@@ -416,7 +416,7 @@ func tokenList(inv *invocation.Invocation) *cobra.Command {
 		Use: "list [NAME]", Short: "List tokens and certificates",
 		Long: `List the tokens and certificates of a user, or of all users. ROLE is the role that a token
 grants now, which is at most the role of its account. If the account is disabled, ROLE
-shows "disabled".`,
+shows "disabled". The list of all users ends with the unused join tokens.`,
 		Example: "  dhcpctl user token list\n  dhcpctl user token list ada --logins",
 		Args:    cli.Between(0, "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -443,9 +443,12 @@ shows "disabled".`,
 					role := roleWord(cmp.Or(k.GetEffectiveRole(), k.GetRole()))
 					if k.GetAccountDisabled() {
 						role = "disabled"
+					} else if k.GetJoin() {
+						role = output.None
 					}
-					table.Add(k.GetId(), k.GetAccount(), role, output.OrNone(use),
-						output.Clock(k.GetExpireTime()), output.Clock(k.GetCreateTime()), output.OrNone(person))
+					table.Add(k.GetId(), output.OrNone(k.GetAccount()), role, output.OrNone(use),
+						output.Clock(k.GetExpireTime()), output.OrNone(output.Clock(k.GetCreateTime())),
+						output.OrNone(person))
 				}
 				return table.Print(inv.Out, wide)
 			})
@@ -492,7 +495,8 @@ anybody who has the token can act as this user until the token expires or is rev
 func tokenRevoke(inv *invocation.Invocation) *cobra.Command {
 	return inv.Changes(&cobra.Command{
 		Use: "revoke ID", Short: "Revoke a token or a certificate",
-		Long:    "Revoke a token, a certificate or a login at once. dhcpctl user token list shows the IDs.",
+		Long: `Revoke a token, a certificate, a login or a join token at once. dhcpctl user token list
+shows the IDs.`,
 		Example: "  dhcpctl user token revoke 3f9a2c", Args: cli.Exactly("ID"),
 		RunE: func(c *cobra.Command, args []string) error {
 			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
@@ -502,6 +506,9 @@ func tokenRevoke(inv *invocation.Invocation) *cobra.Command {
 				return err
 			}
 			gone := resp.GetApiToken()
+			if gone.GetJoin() {
+				return inv.Report(resp, "join token %s revoked", gone.GetId())
+			}
 			return inv.Report(resp, "token %s of %s revoked", gone.GetId(), gone.GetAccount())
 		},
 	})

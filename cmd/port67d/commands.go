@@ -47,7 +47,7 @@ Start the node afterwards with port67d run.
 With --restore, the new cluster continues with the leases, configuration and accounts of
 a lost cluster. They are read from a backup, or from the data folder of a stopped node.
 The backup may contain credentials and reservation labels that were withdrawn later. So
-the credentials of administrators do not work, and boot scripts that read labels are not
+no restored credential works, and boot scripts and options that depend on labels are not
 served, until you run dhcpctl cluster recovery confirm.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d init --restore port67.backup --identity backup.key`,

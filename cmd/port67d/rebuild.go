@@ -132,7 +132,7 @@ func rebuildCommands(s *node.Settings, p *process, v localData) []string {
 		stop,
 		"mkdir -m 700 "+old+" && mv "+shellquote.Quote(data)+"/* "+old+"/",
 		p.command("init")+" --restore "+old,
-		"# After the start, check and release the withheld credentials of administrators and labels:",
+		"# After the start, check and release the withheld credentials and labels:",
 		"# dhcpctl"+socketFlag(*s)+" cluster recovery confirm --credentials --labels",
 		start)
 }

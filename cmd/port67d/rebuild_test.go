@@ -17,7 +17,7 @@ func TestRebuildCommands(t *testing.T) {
 		kill = "kill 9; while kill -0 9 2>/dev/null; do sleep 1; done\n"
 		move = "mkdir -m 700 /var/lib/port67-old-1a2b && mv /var/lib/port67/* /var/lib/port67-old-1a2b/\n"
 		from = " --restore /var/lib/port67-old-1a2b\n" +
-			"# After the start, check and release the withheld credentials of administrators and labels:\n" +
+			"# After the start, check and release the withheld credentials and labels:\n" +
 			"# dhcpctl cluster recovery confirm --credentials --labels\n"
 	)
 	plain, intact := []string{"port67d", "run"}, localData{cluster: "1a2b-3c4d", term: 2, index: 57}

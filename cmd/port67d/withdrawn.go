@@ -26,14 +26,14 @@ func describeWithdrawn(v storage.View, saved *access.Book, ctl string) string {
 	waiting, working := v.WaitingCredentials().Describe(&book)
 	list("These were withdrawn after the time of --until, and stay withdrawn:", laterWithdrawals(saved, &book))
 	list("These credentials work, unless you disable or revoke them again:", working)
-	list("These credentials of administrators wait:", waiting,
+	list("These credentials wait:", waiting,
 		"Disable or revoke those that were withdrawn after the backup. Then release the others:",
 		"  "+ctl+" cluster recovery confirm --credentials")
 	withheld := boot.FindWithheld(v.Config(), v.OldLabels(), v.Reservations())
 	if more := withheld.Machines - len(withheld.Examples); more > 0 {
 		withheld.Examples = append(withheld.Examples, fmt.Sprintf("and %d more", more))
 	}
-	list("These machines get no boot script that reads their labels, because it could install them again:",
+	list("These machines get no boot script or option that depends on labels, which could install them again:",
 		withheld.Examples, "Remove the labels that were removed after the backup. Then release the others:",
 		"  "+ctl+" cluster recovery confirm --labels")
 	return text.String()

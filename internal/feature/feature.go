@@ -230,6 +230,9 @@ const (
 	LeasesFirst = 12
 	// VaryingImports stores the mark of an imported lease whose client may omit its identifier.
 	VaryingImports = 12
+	// Withdrawals lets a restore withhold the credentials of all roles and the options that labels choose, and
+	// lets a command revoke a join token.
+	Withdrawals = 12
 	// SiteOptions lets a site define and set the options that the server does not need in ordinary replies.
 	SiteOptions = 12
 	// NamedHosts keeps the search for a free address away from the servers and gateways that the configuration

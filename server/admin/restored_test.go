@@ -10,7 +10,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-func TestRestore_AdministratorsWait(t *testing.T) {
+func TestRestore_CredentialsWait(t *testing.T) {
 	a := newAccountSite(t)
 	admintest.AddAccount(t, a.root, "bob", administrator)
 	admintest.AddAccount(t, a.root, "eve", adminv1.Role_ROLE_EDITOR)
@@ -29,10 +29,10 @@ func TestRestore_AdministratorsWait(t *testing.T) {
 	}
 	want(old, codes.Unauthenticated)
 	want(login, codes.Unauthenticated)
-	want(job, codes.OK)
+	want(job, codes.Unauthenticated)
 	want(fresh, codes.OK)
 	wantLogin("bob", codes.Unauthenticated)
-	wantLogin("eve", codes.OK)
+	wantLogin("eve", codes.Unauthenticated)
 	_, err := a.root.SetPassword(admintest.Deadline(t), &adminv1.SetPasswordRequest{Name: "bob", Password: admintest.Password})
 	a.must(err)
 	wantLogin("bob", codes.OK)
@@ -45,10 +45,12 @@ func TestRestore_AdministratorsWait(t *testing.T) {
 	resp, err := adminv1.NewClusterServiceClient(admintest.Connect(t, a.cluster)).ConfirmRestore(admintest.Deadline(t), req)
 	a.must(err)
 	got := strings.Join(resp.GetCredentials(), "\n")
-	if !strings.HasPrefix(got, "ada (administrator): password, token ") || strings.Contains(got, "sync") {
-		t.Errorf("got %q, want the password and the old token of ada", got)
+	if !strings.HasPrefix(got, "ada (administrator): password, token ") || !strings.Contains(got, "sync") {
+		t.Errorf("got %q, want the password and the old tokens of ada", got)
 	}
 	want(old, codes.OK)
+	want(job, codes.OK)
+	wantLogin("eve", codes.OK)
 	want(login, codes.Unauthenticated)
 	wantLogin("ada", codes.OK)
 }

@@ -105,3 +105,27 @@ func TestApplyConfig_HiddenPaths(t *testing.T) {
 		t.Errorf("got %s, %v, want both stored URLs", got, err)
 	}
 }
+
+func TestSecretURLs_InComments(t *testing.T) {
+	a := newAccountSite(t)
+	const text = `# - {name: off, url: "https://bot:hush@example.org:8443/hush"}
+subnets: [{prefix: 10.67.0.0/16}] # see http://example.org?hush.
+boot-scripts:
+  a.ipxe: | # from http://example.org/hush
+    #!ipxe
+    # http://example.org/kept
+# ftp://example.org/hush
+`
+	root := adminv1.NewConfigServiceClient(admintest.Connect(t, a.cluster))
+	_, err := root.ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{Source: text, Overwrite: true})
+	a.must(err)
+	for role, want := range map[adminv1.Role]int{adminv1.Role_ROLE_VIEWER: 0, adminv1.Role_ROLE_EDITOR: 5} {
+		c := a.token(role.String(), role)
+		shown, err := adminv1.NewConfigServiceClient(c.conn).GetConfig(c.ctx(), &adminv1.GetConfigRequest{})
+		a.must(err)
+		got := fmt.Sprint(shown)
+		if strings.Count(got, "hush") != want || !strings.Contains(got, "/kept") || !strings.Contains(got, ":8443/") {
+			t.Errorf("%v: got %s, want %d secrets, the hosts and the whole script", role, got, want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package boot
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -21,13 +22,14 @@ var errOldLabels = errors.New("its labels are from a backup, and could install t
 // withheldNamed is the maximum length of Withheld.Examples.
 const withheldNamed = 20
 
-// Withheld describes the machines whose boot scripts a restore has withheld.
+// Withheld describes the machines whose boot scripts or options a restore has withheld.
 type Withheld struct {
 	Examples []string // the first machines, each with the labels that scripts read
 	Machines int
 }
 
-// FindWithheld returns the machines of book that have an old label which a script of c reads. c may be nil.
+// FindWithheld returns the machines of book that have an old label which a script of c reads, or that can
+// lack an option which labels choose. c may be nil.
 func FindWithheld(c *config.Compiled, old storage.OldLabels, book *reservation.Book) (found Withheld) {
 	if c == nil || !old.Unconfirmed() {
 		return found
@@ -38,18 +40,32 @@ func FindWithheld(c *config.Compiled, old storage.OldLabels, book *reservation.B
 			read[key] = true
 		}
 	}
-	if len(read) == 0 {
-		return found
+	chooses := map[*config.CompiledSubnet]bool{}
+	lacksOptions := func(r *reservation.Record) bool {
+		sub, ok := c.SubnetOf(cmp.Or(r.Spot().Addr, r.Subnet.Addr()))
+		if !ok || !old.InOptions() {
+			return false
+		}
+		if _, known := chooses[sub]; !known {
+			chooses[sub] = c.LabelsChooseOptions(sub)
+		}
+		return chooses[sub]
 	}
 	isUnused := func(l reservation.Label) bool { return l.Value == "" || !read[l.Key] }
 	for r := range book.All(0) {
+		if !old.Has(&r) {
+			continue
+		}
 		labels := slices.DeleteFunc(r.Labels, isUnused)
-		if len(labels) == 0 || !old.Has(&r) {
+		keys := humanize.Each(labels, func(l reservation.Label) string { return l.Key })
+		if lacksOptions(&r) {
+			keys = append(keys, "options that labels choose")
+		}
+		if len(keys) == 0 {
 			continue
 		}
 		found.Machines++
 		if len(found.Examples) < withheldNamed {
-			keys := humanize.Each(labels, func(l reservation.Label) string { return l.Key })
 			found.Examples = append(found.Examples, deviceOf(&r)+" ("+strings.Join(keys, ", ")+")")
 		}
 	}

@@ -108,6 +108,8 @@ type Sender struct {
 	varies   bool        // the client sometimes omits its identifier, which is Key
 	// unlabelled hides the labels of the client's reservation.
 	unlabelled bool
+	// oldLabels withholds the options that labels choose, because a restore may have revived the labels.
+	oldLabels bool
 	// relayInfo is option 82 of the message or, for a renewal, of the lease. class is the class of the
 	// reservation, as stored in that lease.
 	relayInfo []byte

@@ -19,9 +19,9 @@ func (s *Sender) Machine(a netip.Addr) *config.Machine {
 	}
 }
 
-// fill fills in the templates of g for the client at a.
+// fill fills in the templates of g for the client at a, and removes what a restore withholds.
 func (s *Sender) fill(g *grant, a netip.Addr) {
-	if !g.NeedsMachine() {
+	if !g.NeedsMachine() && !s.oldLabels {
 		return
 	}
 	m := s.Machine(a)
@@ -29,4 +29,8 @@ func (s *Sender) fill(g *grant, a netip.Addr) {
 		m.Address = netip.Addr{}
 	}
 	g.Effective = s.Config.Fill(g.Effective, s.Classes, m, false)
+	if s.oldLabels {
+		pool, _ := g.subnet.PoolOf(a)
+		g.Effective, _ = s.Config.WithoutLabelled(g.Effective, g.subnet, pool, s.Classes, m, false)
+	}
 }

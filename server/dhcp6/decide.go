@@ -204,6 +204,7 @@ func (c *chooser) classify() {
 		r, _ = c.reservation()
 	}
 	c.reserves = r
+	c.oldLabels = c.view.WithholdsOptions(r)
 	c.classified = true
 }
 
@@ -226,9 +227,19 @@ func (s *Sender) reservation() (*config.CompiledReservation, bool) {
 
 // settings returns the effective settings for the client at a, or on its link if a is invalid.
 func (s *Sender) settings(a netip.Addr) *config.Effective {
-	sub := s.subnet
+	sub, pool := s.placeOf(a)
 	if sub == nil {
 		return s.Config.EffectiveFor(nil, nil, nil, s.Classes)
+	}
+	r, _ := s.reservation()
+	return s.Config.EffectiveFor(sub, pool, r, s.Classes)
+}
+
+// placeOf returns the subnet and the pool whose settings apply to the client at a. Either may be nil.
+func (s *Sender) placeOf(a netip.Addr) (*config.CompiledSubnet, *config.CompiledPool) {
+	sub := s.subnet
+	if sub == nil {
+		return nil, nil
 	}
 	if at, ok := s.Config.SubnetOf(a); ok && at.Link == s.link {
 		sub = at
@@ -237,8 +248,7 @@ func (s *Sender) settings(a netip.Addr) *config.Effective {
 	if !ok && !a.IsValid() && len(sub.Pools) > 0 {
 		pool = sub.Pools[0]
 	}
-	r, _ := s.reservation()
-	return s.Config.EffectiveFor(sub, pool, r, s.Classes)
+	return sub, pool
 }
 
 // decide decides by the message type. The Sender of the Decision is not set yet.

@@ -98,6 +98,8 @@ type Sender struct {
 
 	classified bool                        // Classes and reserves are final
 	reserves   *config.CompiledReservation // the client's reservation on its link, or nil
+	// oldLabels withholds the options that labels choose, because a restore may have revived the labels.
+	oldLabels bool
 }
 
 // noAnswer returns the decision to end the exchange without an answer.

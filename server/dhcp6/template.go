@@ -27,12 +27,19 @@ func (s *Sender) Machine(m *Message) *config.Machine {
 	return out
 }
 
-// filled returns e with its templates filled in for the client that gets the reply m.
+// filled returns e with its templates filled in for the client that gets the reply m, and without what a
+// restore withholds.
 func (s *Sender) filled(e *config.Effective, m *Message) *config.Effective {
-	if !e.NeedsMachine() {
+	if !e.NeedsMachine() && !s.oldLabels {
 		return e
 	}
-	return s.Config.Fill(e, s.Classes, s.Machine(m), true)
+	machine := s.Machine(m)
+	e = s.Config.Fill(e, s.Classes, machine, true)
+	if s.oldLabels {
+		sub, pool := s.placeOf(machine.Address)
+		e, _ = s.Config.WithoutLabelled(e, sub, pool, s.Classes, machine, true)
+	}
+	return e
 }
 
 // Skipped returns the templates that are missing from the reply m, because a placeholder has no value.

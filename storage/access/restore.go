@@ -78,11 +78,11 @@ func signOnKey(a *Account) [sha256.Size]byte { return sha256.Sum256([]byte("acco
 
 func compareHashes(a, b [sha256.Size]byte) int { return bytes.Compare(a[:], b[:]) }
 
-// OfAdministrators returns the credentials that give the role of an administrator.
-func (b *Book) OfAdministrators() (c Credentials) {
+// Credentials returns the credentials that give at least the role.
+func (b *Book) Credentials(least Role) (c Credentials) {
 	for i := range b.accounts {
 		a := &b.accounts[i]
-		if a.Role != Administrator {
+		if a.Role < least {
 			continue
 		}
 		c = append(c, signOnKey(a))
@@ -92,7 +92,7 @@ func (b *Book) OfAdministrators() (c Credentials) {
 	}
 	for i := range b.tokens {
 		t := &b.tokens[i]
-		if a, _ := b.Account(t.Account); min(a.Role, t.Role) == Administrator {
+		if a, _ := b.Account(t.Account); min(a.Role, t.Role) >= least {
 			c = append(c, t.Hash)
 		}
 	}

@@ -14,6 +14,8 @@ import (
 const (
 	wholeSuffix   = ".backup"
 	changesSuffix = ".changes"
+	// extraSuffix marks a full backup that was made in place of an incremental backup.
+	extraSuffix = "_extra" + wholeSuffix
 )
 
 // prefix returns the prefix of the file names of a cluster's backups.
@@ -32,6 +34,9 @@ func (m *Manifest) Name() string {
 	}
 	return prefix(m.Cluster) + created + "-" + m.Node + wholeSuffix
 }
+
+// ExtraName is Name for a full backup that was made in place of an incremental backup.
+func (m *Manifest) ExtraName() string { return strings.TrimSuffix(m.Name(), wholeSuffix) + extraSuffix }
 
 // list returns the sorted paths of a cluster's files in dir that have the suffix.
 func list(dir, cluster, suffix string) (paths []string, err error) {
@@ -92,7 +97,8 @@ func peek(path string) (Manifest, error) {
 
 // Prune removes old files from the folder that contains name, which must be an intact full backup. It
 // retains name, the newest keep-1 other full backups, and the changes that the oldest kept backup does not
-// contain.
+// contain. Extra backups do not count, because they would displace the backups of earlier days. They are
+// removed like changes.
 func Prune(name, cluster string, keep int) error {
 	dir := filepath.Dir(name)
 	others, err := list(dir, cluster, wholeSuffix)
@@ -100,16 +106,20 @@ func Prune(name, cluster string, keep int) error {
 		return err
 	}
 	name = filepath.Clean(name)
-	others = slices.DeleteFunc(others, func(other string) bool { return other == name })
+	isExtra := func(path string) bool { return strings.HasSuffix(path, extraSuffix) }
+	extras := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return !isExtra(other) })
+	others = slices.DeleteFunc(others, func(other string) bool { return other == name || isExtra(other) })
 	first := max(0, len(others)-(keep-1))
+	oldestKept := append(others[first:], name)[0]
+	extras = slices.DeleteFunc(extras, func(extra string) bool { return extra >= oldestKept })
 	var past []string // Stays empty if the oldest backup is damaged, because its index is unknown.
-	if oldest, err := peek(append(others[first:], name)[0]); err == nil {
+	if oldest, err := peek(oldestKept); err == nil {
 		if past, _, err = oldest.changes(dir); err != nil {
 			return err
 		}
 	}
 	var errs []error
-	for _, path := range slices.Concat(others[:first], past) {
+	for _, path := range slices.Concat(others[:first], extras, past) {
 		errs = append(errs, os.Remove(path))
 	}
 	return errors.Join(errs...)

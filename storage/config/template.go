@@ -27,6 +27,9 @@ type Machine struct {
 	Hardware      string // raw octets
 	Key           lease.Key
 	Reservation   *CompiledReservation
+
+	// everyLabel, if set, is the value of all labels.
+	everyLabel *string
 }
 
 const (
@@ -134,6 +137,8 @@ func (m *Machine) reserved(name string) (value, what string) {
 		value = r.HostnameFor(m.Key, lease.HardwareKey(m.HType, []byte(m.Hardware)))
 	case name == "name":
 		value = r.Name
+	case m.everyLabel != nil:
+		value = *m.everyLabel
 	default:
 		for _, l := range r.Labels {
 			if l.Key == key {

@@ -23,6 +23,18 @@ func (p Position) Before(q Position) bool {
 // ErrMissed means that this node does not have all events after a position.
 var ErrMissed = errors.New("this node does not have all events since that position")
 
+// MissedError is ErrMissed from a journal that knows where its events continue.
+type MissedError struct {
+	Cause string
+	// Last is the last log entry whose events may be missing.
+	Last uint64
+}
+
+func (e *MissedError) Error() string { return ErrMissed.Error() + ": " + e.Cause }
+
+// Unwrap returns ErrMissed.
+func (e *MissedError) Unwrap() error { return ErrMissed }
+
 // Query selects the events of an address, including those of a delegated prefix that contains it, or the
 // events of a client. For a client, set Client, CHAddr or both; an event matches if either field matches.
 // Client may be the Key of a machine, which matches all clients with the machine's DUID.

@@ -5,7 +5,7 @@ import "github.com/spf13/cobra"
 // TrustFlags adds the flags that confirm a restore in advance.
 func TrustFlags(c *cobra.Command, credentials, labels *bool) {
 	c.Flags().BoolVar(credentials, "trust-credentials", false,
-		"let the restored passwords and tokens of administrators work without a confirmation")
+		"let the restored passwords and tokens work without a confirmation")
 	c.Flags().BoolVar(labels, "trust-labels", false,
-		"let boot scripts read the restored labels without a confirmation, as diskless machines need")
+		"let scripts and options use the restored labels without a confirmation, as diskless machines need")
 }

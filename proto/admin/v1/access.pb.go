@@ -1863,8 +1863,10 @@ type APIToken struct {
 	// account_disabled is true if the token grants nothing, because its account is disabled. Only ListAPITokens
 	// sets it.
 	AccountDisabled bool `protobuf:"varint,9,opt,name=account_disabled,json=accountDisabled,proto3" json:"account_disabled,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// join is true for an unused join token, which admits a node. It has no account, role or creation time.
+	Join          bool `protobuf:"varint,10,opt,name=join,proto3" json:"join,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *APIToken) Reset() {
@@ -1956,6 +1958,13 @@ func (x *APIToken) GetEffectiveRole() Role {
 func (x *APIToken) GetAccountDisabled() bool {
 	if x != nil {
 		return x.AccountDisabled
+	}
+	return false
+}
+
+func (x *APIToken) GetJoin() bool {
+	if x != nil {
+		return x.Join
 	}
 	return false
 }
@@ -2460,7 +2469,7 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\x10current_password\x18\x03 \x01(\tR\x0fcurrentPassword\x12#\n" +
 	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\"I\n" +
 	"\x13SetPasswordResponse\x122\n" +
-	"\aaccount\x18\x01 \x01(\v2\x18.port67.admin.v1.AccountR\aaccount\"\xec\x02\n" +
+	"\aaccount\x18\x01 \x01(\v2\x18.port67.admin.v1.AccountR\aaccount\"\x80\x03\n" +
 	"\bAPIToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12\x12\n" +
@@ -2472,7 +2481,9 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\vexpire_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"expireTime\x12<\n" +
 	"\x0eeffective_role\x18\b \x01(\x0e2\x15.port67.admin.v1.RoleR\reffectiveRole\x12)\n" +
-	"\x10account_disabled\x18\t \x01(\bR\x0faccountDisabled\"\xfe\x01\n" +
+	"\x10account_disabled\x18\t \x01(\bR\x0faccountDisabled\x12\x12\n" +
+	"\x04join\x18\n" +
+	" \x01(\bR\x04join\"\xfe\x01\n" +
 	"\x15CreateAPITokenRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +

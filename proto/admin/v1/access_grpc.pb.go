@@ -70,7 +70,8 @@ type AccessServiceClient interface {
 	// CreateAPIToken creates a token with which a program can use an account. The token is shown only once. The
 	// method can also issue a client certificate, which is listed and revoked like a token.
 	CreateAPIToken(ctx context.Context, in *CreateAPITokenRequest, opts ...grpc.CallOption) (*CreateAPITokenResponse, error)
-	// ListAPITokens returns the tokens without their secrets, sorted by account and age.
+	// ListAPITokens returns the tokens without their secrets, sorted by account and age. The unused join
+	// tokens come last.
 	ListAPITokens(ctx context.Context, in *ListAPITokensRequest, opts ...grpc.CallOption) (*ListAPITokensResponse, error)
 	RevokeAPIToken(ctx context.Context, in *RevokeAPITokenRequest, opts ...grpc.CallOption) (*RevokeAPITokenResponse, error)
 	// ListAudit returns the changes made through this API, newest first. Logins and logouts are not recorded.
@@ -284,7 +285,8 @@ type AccessServiceServer interface {
 	// CreateAPIToken creates a token with which a program can use an account. The token is shown only once. The
 	// method can also issue a client certificate, which is listed and revoked like a token.
 	CreateAPIToken(context.Context, *CreateAPITokenRequest) (*CreateAPITokenResponse, error)
-	// ListAPITokens returns the tokens without their secrets, sorted by account and age.
+	// ListAPITokens returns the tokens without their secrets, sorted by account and age. The unused join
+	// tokens come last.
 	ListAPITokens(context.Context, *ListAPITokensRequest) (*ListAPITokensResponse, error)
 	RevokeAPIToken(context.Context, *RevokeAPITokenRequest) (*RevokeAPITokenResponse, error)
 	// ListAudit returns the changes made through this API, newest first. Logins and logouts are not recorded.

@@ -4184,7 +4184,7 @@ func (x *ForgetOldNodesResponse) GetOldNodes() []string {
 // ConfirmRestoreRequest must set the field credentials, the field labels, or both.
 type ConfirmRestoreRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// credentials confirms the passwords, tokens and single sign-on of the restored administrators.
+	// credentials confirms the passwords, tokens and single sign-on of the restored accounts.
 	Credentials bool `protobuf:"varint,1,opt,name=credentials,proto3" json:"credentials,omitempty"`
 	// labels confirms the labels of all restored reservations, so that boot scripts may read them.
 	Labels        bool `protobuf:"varint,2,opt,name=labels,proto3" json:"labels,omitempty"`

@@ -107,7 +107,7 @@ type ClusterServiceClient interface {
 	// nodes serves clients.
 	ForgetOldNodes(ctx context.Context, in *ForgetOldNodesRequest, opts ...grpc.CallOption) (*ForgetOldNodesResponse, error)
 	// ConfirmRestore confirms that restored data is still valid. A restored cluster withholds the credentials
-	// of administrators and the boot scripts that read labels, because these credentials or labels may have
+	// of all accounts and the boot scripts that read labels, because these credentials or labels may have
 	// been withdrawn after the backup was made. The call makes them usable again. Credentials can be confirmed
 	// only on the local socket.
 	ConfirmRestore(ctx context.Context, in *ConfirmRestoreRequest, opts ...grpc.CallOption) (*ConfirmRestoreResponse, error)
@@ -476,7 +476,7 @@ type ClusterServiceServer interface {
 	// nodes serves clients.
 	ForgetOldNodes(context.Context, *ForgetOldNodesRequest) (*ForgetOldNodesResponse, error)
 	// ConfirmRestore confirms that restored data is still valid. A restored cluster withholds the credentials
-	// of administrators and the boot scripts that read labels, because these credentials or labels may have
+	// of all accounts and the boot scripts that read labels, because these credentials or labels may have
 	// been withdrawn after the backup was made. The call makes them usable again. Credentials can be confirmed
 	// only on the local socket.
 	ConfirmRestore(context.Context, *ConfirmRestoreRequest) (*ConfirmRestoreResponse, error)

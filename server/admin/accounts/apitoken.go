@@ -112,6 +112,11 @@ func (s *Service) ListAPITokens(ctx context.Context, req *adminv1.ListAPITokensR
 			all = append(all, out)
 		}
 	}
+	if req.GetAccount() == "" {
+		for _, t := range s.joinTokens("") {
+			all = append(all, s.joinTokenOf(&t))
+		}
+	}
 	page, next, err := api.PageOf(all, req.GetPageToken(), req.GetPageSize(), (*adminv1.APIToken).GetId)
 	return &adminv1.ListAPITokensResponse{ApiTokens: page, NextPageToken: next}, err
 }
@@ -132,12 +137,13 @@ func (s *Service) RevokeAPIToken(ctx context.Context, req *adminv1.RevokeAPIToke
 			found = append(found, t)
 		}
 	}
-	switch len(found) {
-	case 0:
+	switch joins := s.joinTokens(req.GetId()); {
+	case len(found)+len(joins) == 0:
 		return nil, api.ErrNotFound("token", req.GetId(), "not found, or expired")
-	case 1:
-	default:
+	case len(found)+len(joins) > 1:
 		return nil, api.ErrField("id", "%q is ambiguous: give more digits", req.GetId())
+	case len(joins) == 1:
+		return s.revokeJoinToken(ctx, &joins[0], req.GetValidateOnly())
 	}
 	resp := &adminv1.RevokeAPITokenResponse{ApiToken: s.tokenOf(&found[0])}
 	if req.GetValidateOnly() {

@@ -13,7 +13,7 @@ import (
 func ErrUnconfirmed(what string) error {
 	return &api.CallError{
 		Code: codes.Unauthenticated,
-		Text: what + ": the cluster was restored, and this credential of an administrator may have been " +
+		Text: what + ": the cluster was restored, and this credential may have been " +
 			"withdrawn after the backup: as root on a node, run dhcpctl cluster recovery confirm --credentials",
 	}
 }

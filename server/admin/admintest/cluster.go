@@ -185,7 +185,7 @@ func (c *Cluster) Follow(after history.Position) (func() ([]history.Entry, error
 		}
 		for _, g := range c.gaps {
 			if g.To > after.Index {
-				return nil, history.ErrMissed
+				return nil, &history.MissedError{Cause: "its history has a gap", Last: g.To}
 			}
 		}
 		for i := range c.past {

@@ -53,7 +53,7 @@ func (fi *Evaluator) addWithheldScripts(alarms raised) {
 	}
 	alarms.add(scriptsWithheld.of("", &Alarm{
 		Subject:     "restored labels",
-		Text:        "these machines get no boot script that reads a label: " + machines,
+		Text:        "these machines get no boot script or option that depends on a label: " + machines,
 		DeviceCount: counted(found.Machines),
 	}))
 }

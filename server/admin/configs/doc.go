@@ -8,7 +8,8 @@
 // contains that part, because diffs go into the audit trail, the history and the logs of jobs. The text of a
 // configuration contains it only for callers who may apply configurations. The node replaces the value in the
 // text instead of encoding the configuration again, so that comments stay. Audit records of release 1.1.0
-// keep their URLs, because their hashes cover them.
+// keep their URLs, because their hashes cover them. Every URL in a comment is hidden too, because the comment
+// may be a receiver that was switched off.
 //
 // # The base of a text
 //

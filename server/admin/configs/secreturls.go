@@ -3,6 +3,7 @@ package configs
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"port67/internal/memlimit"
 	"port67/server/admin/api"
@@ -15,7 +16,7 @@ const outlineCopies = 8
 
 // TextFor returns the text of a configuration as the caller may read it (see the package comment).
 func TextFor(ctx context.Context, text string) (string, error) {
-	if api.EditsConfig(ctx) || !configfile.MayHaveURLs(text) {
+	if api.EditsConfig(ctx) || !configfile.MayHaveURLs(text) && !strings.Contains(text, "://") {
 		return text, nil
 	}
 	if err := memlimit.Reserve(ctx, "the text", int64(len(text))*outlineCopies); err != nil {
@@ -28,7 +29,7 @@ func TextFor(ctx context.Context, text string) (string, error) {
 		return "", api.ErrDenied("the URLs of the receivers and sources in this text cannot be hidden, so only " +
 			"editors and administrators may read it")
 	}
-	return hidden, nil
+	return configfile.HideURLsInComments(hidden), nil
 }
 
 // DraftFor is TextFor for an edit of the current text. The result begins with the heading of the current

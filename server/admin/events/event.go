@@ -140,18 +140,29 @@ func (s *Service) WatchEvents(req *adminv1.WatchEventsRequest,
 	}
 	if errors.Is(err, history.ErrMissed) {
 		s.Missed()
-		err = errMissed(err, s.now())
+		err = errMissed(err, f.resumption(err))
 	}
 	return api.StatusOfStream(stream.Context(), err)
 }
 
+// resumption returns the position after the events that err reports as missing. That is the present if the
+// journal has nothing after them, or if the caller's position is from another cluster.
+func (f *subscriber) resumption(err error) streamPosition {
+	at := f.now()
+	if missed, ok := errors.AsType[*history.MissedError](err); ok {
+		at.Index = missed.Last
+		at.expired = min(at.expired, f.at.expired) // Leases of the following events may have expired.
+	}
+	return at
+}
+
 // errMissed returns the error that tells a caller to read the lists again, and where to resume.
-func errMissed(err error, now streamPosition) error {
+func errMissed(err error, at streamPosition) error {
 	return &api.CallError{
 		Code: codes.OutOfRange,
-		Text: fmt.Sprintf("%v: list leases, nodes and revisions again, then continue after %s", err, now),
+		Text: fmt.Sprintf("%v: list leases, nodes and revisions again, then continue after %s", err, at),
 		Details: []protoadapt.MessageV1{&errdetails.ErrorInfo{
-			Reason: reasonMissed, Domain: api.ReasonDomain, Metadata: map[string]string{"position": now.String()},
+			Reason: reasonMissed, Domain: api.ReasonDomain, Metadata: map[string]string{"position": at.String()},
 		}},
 	}
 }

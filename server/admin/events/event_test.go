@@ -194,11 +194,11 @@ func TestWatchEvents_Missed(t *testing.T) {
 	}
 	refused(live.Stream, nil)
 	client := adminv1.NewEventServiceClient(conn)
+	c.Apply(storage.DrainNode{ID: node2, Drained: true}) // The caller must get this event too.
 	next := refused(client.WatchEvents(admintest.Deadline(t), &adminv1.WatchEventsRequest{After: at}))
 	// From another cluster.
 	refused(client.WatchEvents(admintest.Deadline(t), &adminv1.WatchEventsRequest{After: "4711.3@99"}))
 	l, _ := admintest.WatchEvents(t, conn, &adminv1.WatchEventsRequest{After: next})
-	c.Apply(storage.DrainNode{ID: node2, Drained: true})
 	for l.Hear().GetText() != "node n2 drained" { // Skip the expiries during the gap.
 	}
 }

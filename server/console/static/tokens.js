@@ -34,8 +34,8 @@ export function tokenTable(tokens) {
     el("span.mono", {}, t.id),
     t.account,
     t.login ? el("span", {}, t.name ? "login of " : "login", person(t.name)) : t.name,
-    roleOf(t),
-    el("span.tight", {}, when(t.create_time)),
+    t.join ? "" : roleOf(t),
+    t.join ? "" : el("span.tight", {}, when(t.create_time)),
     el("span.tight", {}, when(t.expire_time)),
     menu(`token ${t.id}`, () => [["Revoke", () => revoke(t), true]]),
   ]);
@@ -48,12 +48,12 @@ export function tokenTable(tokens) {
 
 /** @param {Message} t */
 function revoke(t) {
-  const what = `${t.login ? "login" : "token"} ${t.id} of ${t.account}`;
+  const what = t.join ? `join token ${t.id}` : `${t.login ? "login" : "token"} ${t.id} of ${t.account}`;
   const effect = t.login
     ? "Its user must log in again."
-    : "Programs that use it are refused at once. This cannot be undone.";
+    : "Programs or new nodes that use it are refused at once. This cannot be undone.";
   const own = "It belongs to your own account. If this browser uses it, you are logged out.";
-  const content = [el("p", {}, effect), isOwn(t.account) && el("p.warn", {}, own)];
+  const content = [el("p", {}, effect), !t.join && isOwn(t.account) && el("p.warn", {}, own)];
   return ask(
     `Revoke the ${what}?`,
     content,
