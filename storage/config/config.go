@@ -29,6 +29,7 @@
 //	joinednames.go                  several domain names that are written as one
 //	bootp.go relay.go serverid.go   BOOTP clients; relay agents; shared server identifiers
 //	template.go label.go boot.go    placeholders; labels as classes; boot scripts and next-server: node
+//	labeldoubt.go                   the settings that a machine gets while its labels are unconfirmed
 //	script.go                       a boot script as one machine gets it
 //	bootsource.go                   the boot servers of each subnet, and their files
 //	bootfiles.go                    the files that a node needs, including those of each machine

@@ -30,6 +30,7 @@ type MissedError struct {
 	Last uint64
 }
 
+// Error returns the text of ErrMissed with the cause.
 func (e *MissedError) Error() string { return ErrMissed.Error() + ": " + e.Cause }
 
 // Unwrap returns ErrMissed.
