@@ -208,9 +208,9 @@ func configApply(inv *invocation.Invocation) *cobra.Command {
 config diff. dhcpctl asks for confirmation if a client may lose its address, or if the
 file would undo changes that others have made since it was written. In a script, add
 --yes to confirm. Without --yes, a script fails if the file would undo a change that
-another account has made since you last applied a file. If the file would undo other
-changes, such as your own, the script continues with a warning. It fails in this case too
-if you add --protect, or if the file's first line names a revision.
+anybody has made since your account last applied a file. If the cluster knows no such
+file, the script continues with a warning. It fails in this case too if you add --protect,
+or if the file's first line names a revision.
 
 --dry-run asks for no confirmation, so it can exit with 0 even if the real run would need
 --yes. To test whether clients would notice the file, use dhcpctl config diff --exit-code.
@@ -233,7 +233,7 @@ with --expect-revision, or else the last file that your account has applied.`,
 	}
 	e.AddTo(c.Flags())
 	configchange.AddProtectFlag(c,
-		"without a terminal, also refuse to undo changes by you or unknown authors")
+		"without a terminal, also refuse to undo changes of unknown origin")
 	return inv.Asks(c)
 }
 

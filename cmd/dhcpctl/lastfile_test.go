@@ -58,3 +58,13 @@ func TestSync_BesideFortyBlocks(t *testing.T) {
 	r.says(0, sync("host a { hardware ethernet 02:67:00:00:02:01; fixed-address 10.72.0.5; }\n"), "is active")
 	r.says(0, "block list", "02:67:00:00:66:00.*02:67:00:00:66:27")
 }
+
+func TestConfigApply_JobBesideACommandOfItsAccount(t *testing.T) {
+	r := rack{newBooter(t, true, "2001:db8:72::21")}
+	apply := "config apply " + fileWith(t, []byte("subnets:\n  - prefix: 10.72.0.0/24\n"))
+	r.says(0, apply+" --yes", "is active")
+	r.says(0, "subnet add 10.75.0.0/24", "is active")
+	r.says(1, apply, `10.75.0.0/24: removed \(undoes revision \d+ by .*add --yes`)
+	r.says(0, "subnet list", "10.75.0.0/24")
+	r.says(0, apply+" --yes", "is active")
+}

@@ -63,7 +63,7 @@ func protects(c *cobra.Command, asked *adminv1.DiffConfigRequest) bool {
 }
 
 // judgeOverwritten returns what a person must confirm about the overwritten changes of d, as clauses. A
-// script gets an error instead if it protects these changes or another account is known to have made one, and
+// script gets an error instead if it protects these changes or one is newer than its last file, and
 // otherwise a warning.
 func judgeOverwritten(inv *invocation.Invocation, c *cobra.Command, asked *adminv1.DiffConfigRequest,
 	d *adminv1.DiffConfigResponse,

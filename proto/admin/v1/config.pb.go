@@ -200,8 +200,9 @@ type Overwritten struct {
 	Author   string `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
 	// outside_file is true for reservations outside the file that would lose their effect, whoever added them.
 	OutsideFile bool `protobuf:"varint,6,opt,name=outside_file,json=outsideFile,proto3" json:"outside_file,omitempty"`
-	// by_another_account is true if the cluster knows that another account has made the change since the
-	// caller's last file. ApplyConfig refuses to undo such a change even without protect.
+	// by_another_account is true if the cluster knows that the change is newer than the caller's last file,
+	// even if the caller's own account has made it. ApplyConfig refuses to undo such a change without protect,
+	// too.
 	ByAnotherAccount bool `protobuf:"varint,7,opt,name=by_another_account,json=byAnotherAccount,proto3" json:"by_another_account,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1126,8 +1127,7 @@ type ApplyConfigRequest struct {
 	ValidateOnly     bool    `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// overwrite allows undoing changes that other users have made since the revision on which source is based.
 	Overwrite bool `protobuf:"varint,6,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
-	// protect also refuses to undo the caller's own edits and changes of unknown origin, and to disable
-	// reservations outside the file.
+	// protect also refuses to undo changes of unknown origin, and to disable reservations outside the file.
 	Protect       bool `protobuf:"varint,7,opt,name=protect,proto3" json:"protect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

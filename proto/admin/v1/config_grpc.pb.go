@@ -40,7 +40,7 @@ const (
 // have the key keep. It does not unblock a blocked device either, unless an earlier file contained the class
 // that blocks the device.
 //
-// ApplyConfig refuses a file that would undo a change that another account is known to have made since the
+// ApplyConfig refuses a file that would undo a change that any account is known to have made since the
 // caller's last file. The check is stricter if the text has a revision line, or if the request sets protect.
 // ApplyConfig then refuses to undo any change that DiffConfig lists in its field overwritten. If the request
 // sets overwrite, ApplyConfig makes neither check.
@@ -135,7 +135,7 @@ func (c *configServiceClient) RollbackConfig(ctx context.Context, in *RollbackCo
 // have the key keep. It does not unblock a blocked device either, unless an earlier file contained the class
 // that blocks the device.
 //
-// ApplyConfig refuses a file that would undo a change that another account is known to have made since the
+// ApplyConfig refuses a file that would undo a change that any account is known to have made since the
 // caller's last file. The check is stricter if the text has a revision line, or if the request sets protect.
 // ApplyConfig then refuses to undo any change that DiffConfig lists in its field overwritten. If the request
 // sets overwrite, ApplyConfig makes neither check.

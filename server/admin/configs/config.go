@@ -394,7 +394,7 @@ func (s *Service) RollbackConfig(ctx context.Context, req *adminv1.RollbackConfi
 	if err != nil {
 		return nil, err
 	}
-	next.isFile = slices.Contains(now.filesOf(api.AuthorOf(ctx)), req.GetRevision())
+	next.isFile = now.restoresOwnFile(api.AuthorOf(ctx), req.GetRevision())
 	comment := cmp.Or(req.GetComment(), "rollback to "+name)
 	revision, unchanged, err := Set(ctx, s.Backend, req.ExpectedRevision, comment, req.GetValidateOnly(),
 		func(now *State) (Next, error) {

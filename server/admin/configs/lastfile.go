@@ -12,7 +12,7 @@ import (
 	"port67/storage/config"
 )
 
-// This file finds the changes by other accounts that a file certainly undoes
+// This file finds the changes that a file certainly undoes
 // (design/configuration.md#concurrent-edits).
 
 // noteFile records that the caller has applied a file with the current text. It proposes nothing if the
@@ -51,8 +51,8 @@ func (p *State) since(revision uint64) (out []storage.Revision) {
 	return out
 }
 
-// checkAgainstLastFile refuses a file that undoes what other accounts have changed since the caller's last
-// file. A caller that expects the current revision has seen these changes.
+// checkAgainstLastFile refuses a file that undoes what has changed since the caller's last file. A caller that
+// expects the current revision has seen these changes.
 func checkAgainstLastFile(now *State, next *Next, kept keeping, req *adminv1.ApplyConfigRequest) error {
 	if req.ExpectedRevision != nil || now.lastFile.Revision == 0 || now.isAtLastFile() {
 		return nil
@@ -63,96 +63,38 @@ func checkAgainstLastFile(now *State, next *Next, kept keeping, req *adminv1.App
 		return nil
 	}
 	file := now.asFile(now.lastFile.Revision)
-	if theirs := undoneOfOthers(now, file, next.Config, changes, kept); len(theirs) > 0 {
+	if theirs := undoneSinceLastFile(now, file, next.Config, changes, kept); len(theirs) > 0 {
 		return errOverwrites(cmp.Or(req.GetName(), "config"), file, theirs)
 	}
 	return nil
 }
 
-// undoneOfOthers returns the changes that other accounts have made since the caller's last file, and that
-// next undoes. changes lead from the current configuration to next.
-func undoneOfOthers(now *State, file base, next *config.Config, changes []config.Change, kept keeping,
+// undoneSinceLastFile returns the changes since the caller's last file that next undoes. changes lead from the
+// current configuration to next.
+func undoneSinceLastFile(now *State, file base, next *config.Config, changes []config.Change, kept keeping,
 ) []*adminv1.Overwritten {
 	if file.config == nil {
 		return nil
 	}
 	lost, _ := undoneByFile(now, file, next, changes)
-	return ofOtherAccounts(now, file, kept.without(lost))
+	return sinceLastFile(now, file, kept.without(lost))
 }
 
-// withoutOwnEdits returns those of the lost changes that the stored revisions prove to be by other accounts.
-// The history need not have the revision of a change if the caller has made no edit since its last file.
-func withoutOwnEdits(now *State, file base, lost []config.Change) (certain []config.Change) {
-	if len(lost) == 0 || now.lastFile.Edited == 0 {
-		return lost
-	}
-	for _, s := range spansOfOthers(now) {
-		before := file
-		if s.after != file.revision {
-			before = now.remembered(s.after)
-		}
-		after := now.remembered(s.last)
-		if before.config == nil || after.config == nil {
-			continue
-		}
-		theirs := config.Diff(before.config, after.config, nil).Changes
-		var open []config.Change
-		for _, c := range lost {
-			if touches(theirs, c.At) {
-				certain = append(certain, c)
-			} else {
-				open = append(open, c)
-			}
-		}
-		lost = open
-		if len(lost) == 0 {
-			break
-		}
-	}
-	return certain
-}
-
-// span is a series of revisions: those that follow the revision after, up to the revision last.
-type span struct{ after, last uint64 }
-
-// spansOfOthers returns the series of revisions since the caller's last file in which only other accounts
-// have changed the text. If the history has dropped an edit of the caller, the first series begins after the
-// oldest revision of the history.
-func spansOfOthers(now *State) (out []span) {
-	revisions := now.since(now.lastFile.Revision)
-	if _, stored := RevisionIn(now.History, now.lastFile.Edited); !stored {
-		revisions = now.History
-	}
-	for i := 1; i < len(revisions); i++ {
-		h := &revisions[i]
-		previous := &revisions[i-1]
-		continues := len(out) > 0 && out[len(out)-1].last == previous.Revision
-		isRepeat := h.Source == previous.Source
-		byOthers := h.Author != now.lastFile.Author
-		switch {
-		case continues && (byOthers || isRepeat):
-			out[len(out)-1].last = h.Revision
-		case byOthers && !isRepeat:
-			out = append(out, span{after: previous.Revision, last: h.Revision})
-		}
-	}
-	return out
-}
-
-// ofOtherAccounts returns the messages for the lost changes that other accounts are known to have made since
-// the caller's last file.
-func ofOtherAccounts(now *State, file base, lost []config.Change) []*adminv1.Overwritten {
-	lost = withoutOwnEdits(now, file, lost)
-	if len(lost) == 0 {
-		return nil
-	}
-	list, _ := attributed(now, file, byAuthor(now.lastFile.Author), lost)
+// sinceLastFile returns the messages for lost changes that are known to be newer than the caller's last file.
+// Their authors do not matter, because people and jobs can share an account.
+func sinceLastFile(now *State, file base, lost []config.Change) []*adminv1.Overwritten {
+	list := ofOthers(now, file, byNobody, lost)
 	for _, o := range list {
 		o.ByAnotherAccount = true
-		if o.GetAuthor() == now.lastFile.Author { // The history has only the caller's later change.
-			o.Revision = 0
-			o.Author = ""
-		}
 	}
 	return list
+}
+
+// restoresOwnFile reports whether a rollback to a revision counts as applying a file. A rollback past the
+// caller's last file is an edit, so that a job of the same account does not undo it.
+func (p *State) restoresOwnFile(author string, revision uint64) bool {
+	if p.lastFile.Revision != 0 {
+		return revision == p.lastFile.Revision
+	}
+	return slices.Contains(p.filesOf(author), revision)
 }

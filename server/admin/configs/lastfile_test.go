@@ -160,18 +160,31 @@ func TestApplyConfig_FinalizeProtectsTheActiveFile(t *testing.T) {
 	j.applies(officeFile, codes.FailedPrecondition)
 }
 
-func TestApplyConfig_OwnEditsNeedProtect(t *testing.T) {
+// Without accounts, a person and a job are both root.
+func TestApplyConfig_BesideEditsOfTheSameAccount(t *testing.T) {
 	const ours = "  - prefix: 10.84.0.0/24\n"
 	for _, later := range []int{0, 40} {
 		j := newJob(t, storage.Level)
 		j.applies(officeFile, codes.OK)
 		j.edits(ours)
 		j.seesChanges(later)
+		j.applies(officeFile, codes.FailedPrecondition)
 		admintest.ApplyAsColleague(t, j.cluster, j.text()+admintest.TheirSubnet)
 		j.applies(officeFile+ours, codes.FailedPrecondition)
-		admintest.ApplyProtected(t, j.configs, officeFile+admintest.TheirSubnet, codes.FailedPrecondition)
-		j.applies(officeFile+admintest.TheirSubnet, codes.OK)
+		j.applies(officeFile+admintest.TheirSubnet, codes.FailedPrecondition)
+		j.applies(officeFile+ours+admintest.TheirSubnet, codes.OK)
+		j.applies(officeFile, codes.OK)
 	}
+}
+
+func TestApplyConfig_BesideARollbackOfTheSameAccount(t *testing.T) {
+	j := newJob(t, storage.Level)
+	good := j.applies(officeFile, codes.OK).GetRevision()
+	j.applies(withLease(officeFile, "2m"), codes.OK)
+	_, err := j.configs.RollbackConfig(admintest.Deadline(t), &adminv1.RollbackConfigRequest{Revision: good})
+	admintest.WantCode(t, err, codes.OK)
+	j.applies(withLease(officeFile, "2m"), codes.FailedPrecondition)
+	j.applies(withLease(officeFile, "2h"), codes.OK)
 }
 
 // The texts are too long to find the revision of each change.

@@ -289,7 +289,7 @@ func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
 }
 
 // overwrittenByApply returns the changes since from that next, which makes these changes, would undo. Those
-// that other accounts are known to have made since the caller's last file come first.
+// that are known to be newer than the caller's last file come first.
 func overwrittenByApply(now *State, from base, next *config.Config, changes []config.Change, kept keeping,
 ) []*adminv1.Overwritten {
 	var lost, doubtful []config.Change
@@ -302,9 +302,9 @@ func overwrittenByApply(now *State, from base, next *config.Config, changes []co
 	switch {
 	case !from.unnamed || now.lastFile.Revision == 0:
 	case from.revision == now.lastFile.Revision:
-		list = ofOtherAccounts(now, from, kept.without(slices.Clone(lost)))
+		list = sinceLastFile(now, from, kept.without(slices.Clone(lost)))
 	default: // The text resembles no revision.
-		list = undoneOfOthers(now, now.asFile(now.lastFile.Revision), next, changes, kept)
+		list = undoneSinceLastFile(now, now.asFile(now.lastFile.Revision), next, changes, kept)
 	}
 	listed := make(map[string]bool, len(list))
 	for _, o := range list {
