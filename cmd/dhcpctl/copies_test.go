@@ -20,9 +20,18 @@ func rackWithCopy(t *testing.T, flags string) rack {
 	return r
 }
 
-func TestCopiedRecord_EndsWithItsSubnet(t *testing.T) {
+func TestCopiedRecord_OutlivesItsSubnet(t *testing.T) {
+	r := rackWithCopy(t, "--label floor=3")
+	r.says(0, "subnet delete rack --yes", "subnet rack deleted")
+	r.says(0, "reservation list -o wide", `10.72.0.21 .*10.72.0.40 .*floor=3`)
+	r.says(0, "subnet add 10.72.0.0/24 --yes", "is active")
+	r.says(0, "reservation list --subnet 10.72.0.0/24 -o wide", `10.72.0.40 .*floor=3`)
+}
+
+func TestCopiedRecord_EndsWithItsSubnetOnRequest(t *testing.T) {
 	r := rackWithCopy(t, "--name door")
-	r.says(0, "subnet delete rack --yes", `10.72.0.21 "db".*this command also deletes 2 reservations.* instead of leaving`)
+	r.says(0, "subnet delete rack --with-reservations --yes",
+		`10.72.0.21 "db".*this command also deletes 2 reservations.* instead of leaving`)
 	r.says(0, "reservation list", "no reservations")
 }
 

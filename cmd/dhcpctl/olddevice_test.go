@@ -419,9 +419,9 @@ func TestReservation_FollowsItsServer(t *testing.T) {
 	r.says(0, "reservation list --subnet office -o wide", `10.71.0.6 .*10.71.0.5 .*a=b +routers=`)
 	r.says(0, "reservation list --subnet rack", "no reservations")
 
-	r.says(0, "subnet delete office --dry-run", "also deletes 1 reservation")
-	r.says(2, "subnet delete office", "needs confirmation")
-	r.says(0, "subnet delete office --yes", "subnet office deleted")
+	r.says(0, "subnet delete office --with-reservations --dry-run", "also deletes 1 reservation")
+	r.says(2, "subnet delete office --with-reservations", "needs confirmation")
+	r.says(0, "subnet delete office --with-reservations --yes", "subnet office deleted")
 	r.says(0, "reservation list", "no reservations")
 }
 

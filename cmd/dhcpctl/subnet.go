@@ -436,33 +436,46 @@ get an address.`,
 	return inv.Asks(c)
 }
 
-// subnetDelete returns the command that removes a subnet and its reservations.
+// subnetDelete returns the command that removes a subnet.
 func subnetDelete(inv *invocation.Invocation) *cobra.Command {
 	var e configchange.Flags
+	var withRecords bool
 	c := &cobra.Command{
 		Use:   "delete SUBNET",
-		Short: "Delete a subnet with its reservations",
+		Short: "Delete a subnet",
 		Long: `Remove a subnet from the configuration, and show the same preview as dhcpctl config apply.
 SUBNET is a prefix or a name. Leases stay until their bookings end.
 
-After a confirmation, the subnet's reservations outside the configuration file are deleted
-too, except those that belong to a reservation source. config rollback does not restore
-them: to keep a copy, save dhcpctl reservation list --subnet SUBNET -o csv.`,
+The subnet's reservations outside the configuration file stay, and apply again if the
+subnet returns. --with-reservations deletes them after a confirmation, except those that
+belong to a reservation source. config rollback does not restore them.`,
 		Example: "  dhcpctl subnet delete 10.68.0.0/24 --dry-run",
 		Args:    cli.Exactly("SUBNET"),
-		RunE:    func(c *cobra.Command, args []string) error { return deleteSubnet(inv, c, &e, args[0]) },
+		RunE: func(c *cobra.Command, args []string) error {
+			draft, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSubnetServiceClient,
+				adminv1.SubnetServiceClient.DraftSubnet, &adminv1.DraftSubnetRequest{Prefix: args[0], Delete: true})
+			if err != nil {
+				return err
+			}
+			source := e.BasedOn(c, draft)
+			if withRecords {
+				return deleteWithRecords(inv, c, &e, args[0], source)
+			}
+			name := "subnet " + args[0]
+			return configchange.ApplyAs(inv, c, &e, name, source, name+" deleted")
+		},
 	}
+	c.Flags().BoolVar(&withRecords, "with-reservations", false,
+		"also delete the subnet's reservations outside the configuration file")
 	e.AddTo(c.Flags())
 	return inv.Asks(c)
 }
 
-// deleteSubnet deletes the records last, so that a refused configuration loses none.
-func deleteSubnet(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags, subnet string) error {
-	draft, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSubnetServiceClient,
-		adminv1.SubnetServiceClient.DraftSubnet, &adminv1.DraftSubnetRequest{Prefix: subnet, Delete: true})
-	if err != nil {
-		return err
-	}
+// deleteWithRecords applies source, which lacks the subnet. It deletes the subnet's records last, so that a
+// refused configuration loses none.
+func deleteWithRecords(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags,
+	subnet, source string,
+) error {
 	listed, err := allReservations(inv, c, subnet, "")
 	if err != nil {
 		return err
@@ -474,7 +487,7 @@ func deleteSubnet(inv *invocation.Invocation, c *cobra.Command, e *configchange.
 			changes = append(changes, &adminv1.ReservationChange{Reservation: seen, Delete: true})
 		}
 	}
-	name, source := "subnet "+subnet, e.BasedOn(c, draft)
+	name := "subnet " + subnet
 	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.Expected(c)}
 	return configchange.Replace(inv, c, e, diff,
 		func(expected *uint64, dry bool) (configchange.Response, error) {
@@ -494,31 +507,16 @@ func deleteSubnet(inv *invocation.Invocation, c *cobra.Command, e *configchange.
 			if err != nil || dry {
 				return resp, err
 			}
-			if err := deleteRemaining(inv, c, changes); err != nil {
+			if err := sendDeletions(inv, c, changes); err != nil {
 				return nil, fmt.Errorf("%s is deleted, but dhcpctl status names reservations that remain: %w", name, err)
 			}
 			return resp, nil
 		}, name+" deleted")
 }
 
-// deleteRemaining sends the deletions whose records still exist. The node has already deleted the records
-// that the configuration repeated.
-func deleteRemaining(inv *invocation.Invocation, c *cobra.Command, deletions []*adminv1.ReservationChange,
+// sendDeletions deletes records.
+func sendDeletions(inv *invocation.Invocation, c *cobra.Command, deletions []*adminv1.ReservationChange,
 ) error {
-	if len(deletions) == 0 {
-		return nil
-	}
-	listed, err := allReservations(inv, c, "", "")
-	if err != nil {
-		return err
-	}
-	exists := make(map[uint64]bool)
-	for _, r := range listed.GetReservations() {
-		exists[r.GetNumber()] = true
-	}
-	deletions = slices.DeleteFunc(deletions, func(d *adminv1.ReservationChange) bool {
-		return !exists[d.GetReservation().GetNumber()]
-	})
 	for some := range slices.Chunk(deletions, reservationPage) {
 		_, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
 			adminv1.ReservationServiceClient.ChangeReservations, &adminv1.ChangeReservationsRequest{Changes: some})

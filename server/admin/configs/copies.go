@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"port67/server/admin/api"
@@ -52,10 +53,34 @@ func endedBy(now *State, next *Next, book *reservation.Book) (out endedRecords) 
 		return nil
 	}
 	after := CopiedRecords(next.Config, book)
+	removed := removedSubnets(now.Config, next.Config)
 	for _, number := range slices.Sorted(maps.Keys(before)) {
 		r := before[number]
-		if _, stays := after[number]; !stays && storage.OwnerOf(now.Compiled, &r) == "" {
+		if _, stays := after[number]; stays || storage.OwnerOf(now.Compiled, &r) != "" {
+			continue
+		}
+		place := r.Subnet
+		if r.Address.IsValid() {
+			place = netip.PrefixFrom(r.Address, r.Address.BitLen())
+		}
+		if !slices.ContainsFunc(removed, place.Overlaps) {
 			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// removedSubnets returns the prefixes of now that no subnet of next overlaps.
+func removedSubnets(now, next *config.Config) (out []netip.Prefix) {
+	kept := make([]netip.Prefix, len(next.Subnets))
+	isKept := make(map[netip.Prefix]bool, len(next.Subnets))
+	for i := range next.Subnets {
+		kept[i] = next.Subnets[i].Prefix
+		isKept[kept[i]] = true
+	}
+	for i := range now.Subnets {
+		if p := now.Subnets[i].Prefix; !isKept[p] && !slices.ContainsFunc(kept, p.Overlaps) {
+			out = append(out, p)
 		}
 	}
 	return out

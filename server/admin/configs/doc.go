@@ -25,8 +25,8 @@
 //
 // An apply parses up to two more texts, which takes seconds with 50,000 reservations.
 //
-// To prove that another account has made a change since the caller's last file, the state remembers that file
-// from feature level 11 on (storage/lastfiles.go). A file that changes nothing counts too, because a job
+// To prove that a change is newer than the caller's last file, the state remembers that file from feature
+// level 11 on (storage/lastfiles.go). A file that changes nothing counts too, because a job
 // often applies what a colleague has applied before, and may revert it later. Lower levels cannot record such
 // a file, so their history proves nothing.
 //
@@ -44,7 +44,8 @@
 //
 // A record that the file repeats belongs to the file, unless a source owns it. The answering node deletes the
 // record when the file stops repeating it. If the node deleted the record as soon as the file repeats it, a
-// rollback of that revision would leave the device without a reservation.
+// rollback of that revision would leave the device without a reservation. The record stays if its whole
+// subnet is removed, like the other records of that subnet, because no rollback would restore its labels.
 //
 // "dhcpctl reservation delete" removes only the record that the file repeats, and warns that the reservation
 // keeps working. If a program has created the record, the command removes both copies.

@@ -18,8 +18,7 @@ const recordsIn = async (subnet) =>
   (await all("/v1/reservations", "reservations", { subnet })).filter((r) => Number(r.number) && !r.source);
 
 /**
- * deleteRecords deletes the records that still exist. The node has already deleted those that the
- * configuration repeated.
+ * deleteRecords deletes the records that still exist.
  * @type {(records: Message[], send: Sender) => Promise<void>}
  */
 async function deleteRecords(records, send) {
