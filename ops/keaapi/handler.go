@@ -10,6 +10,7 @@
 //	bothversions.go            global hosts, which both services return
 //	reservation.go newhost.go  reservations; the arguments of a new or changed reservation
 //	context.go                 a host in Kea's form, and its user-context
+//	deletedhosts.go            the descriptions of hosts between a deletion and an addition
 //	ownhost.go                 hosts in the configuration file
 //	subnet.go number.go        subnets, and their Kea subnet IDs
 //	config.go                  the configuration
@@ -30,8 +31,10 @@
 // of an option. So the option's user-context repeats the data.
 //
 // The parts of a reservation that Kea lacks, such as further identifiers and lease times, travel in the
-// host's user-context, under the key port67. Stork does not return that key. Remembering deleted hosts on the
-// node would help Stork, but would give old settings to a host that is meant to be new.
+// host's user-context, under the key port67. Stork does not return that key. So the node remembers the name,
+// the note and the labels of a deleted host, and gives them to the same host if the same account adds it
+// without that key. Stork sends both commands to one node, so the memory is not replicated. The node
+// remembers no settings, because a host that is meant to be new must get only the settings of its command.
 //
 // Programs look up each of their machines, so a command that names one host or lease passes the address,
 // identifier or name to the admin API. The admin API compares the reservations in the file one by one,
@@ -73,6 +76,7 @@ type server struct {
 	configs      adminv1.ConfigServiceClient
 	configCache  configCache
 	idCache      subnetIDCache
+	deleted      deletedHosts
 	started      time.Time
 	addsHosts    atomic.Bool // the cluster has reached feature.AddedHosts; a level never falls
 }

@@ -26,6 +26,8 @@ type newHost struct {
 	said   *query // the fields of the argument
 	subnet string // in the admin API's form
 	conf   *configuration
+	// recalled is true if the name, the note and the labels are those of a deleted host.
+	recalled bool
 	// without names what could not be stored, and why.
 	without string
 }
@@ -217,7 +219,7 @@ func (s *server) addReservation(ctx context.Context, q *query) (answer, error) {
 			return s.addPart(ctx, q, n, h)
 		}
 	}
-	err = s.create(ctx, n)
+	err = s.createAgain(ctx, n)
 	return answer{Text: "Host added." + n.without}, err
 }
 
@@ -232,9 +234,9 @@ func (n *newHost) equals(h *host) bool {
 func (s *server) create(ctx context.Context, n *newHost) error {
 	req := &adminv1.CreateReservationRequest{Reservation: n.message(), Comment: n.said.name}
 	req.Settings = reservationapi.NoSettings // Any settings make a record a program's host.
-	described := n.Name+n.Note != "" || len(n.Labels) > 0
+	described := isDescribed(&n.Entry)
 	if !hasExtras(&n.Reservation) {
-		if described {
+		if described && !n.recalled {
 			req.Comment, req.Settings = "", "" // The host was a manual record.
 		}
 		_, err := s.reservations.CreateReservation(ctx, req)
@@ -286,6 +288,9 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	}
 	key, err := s.keyOf(ctx, h)
 	if err != nil {
+		return answer{}, err
+	}
+	if err := s.checkRepeatedRecord(ctx, n, h); err != nil {
 		return answer{}, err
 	}
 	old := h.entry()

@@ -347,9 +347,16 @@ func (s *server) deleteReservation(ctx context.Context, q *query) (answer, error
 	if err != nil {
 		return answer{}, err
 	}
+	d, err := s.describedHost(ctx, q.v6, h)
+	if err != nil {
+		return answer{}, err
+	}
 	_, err = s.reservations.DeleteReservation(ctx, &adminv1.DeleteReservationRequest{
 		Key: key, Subnet: h.GetSubnet(), Comment: "reservation-del",
 	})
+	if d != nil { // After an error, the host may be deleted too.
+		s.deleted.remember(d)
+	}
 	return answer{Text: "Host deleted."}, err
 }
 
