@@ -21,6 +21,9 @@ const (
 // Set reads the files of one configuration of another server: those that the user has named, and the files
 // and folders that these include. The zero value is ready for use. Call Reset to release the files.
 type Set struct {
+	// AsksForWriters makes the Set ask the kernel about each file that it reads (see BeingWritten).
+	AsksForWriters bool
+
 	streams map[string][]byte // the content of each pipe, which can be read only once
 	reading
 }
@@ -34,6 +37,9 @@ type reading struct {
 	cost     int64
 	refusal  error
 
+	beingWritten string   // the first file that a program was writing
+	insideLine   []string // the files that end inside a line
+
 	named []*Reader              // the regular files that the user has named, still open
 	found map[string]fs.FileInfo // the included files and folders, from before they were read
 	texts map[string][]byte      // the content of each included file, so that a repeated include opens no file
@@ -42,10 +48,14 @@ type reading struct {
 // Named returns the content of a file that the user has named. A pipe gives the same content each time.
 func (s *Set) Named(name string, limit Limit) ([]byte, error) {
 	b, err := s.readNamed(name, limit)
-	if err == nil && limit != Records {
+	if err != nil {
+		return nil, err
+	}
+	if limit != Records {
 		s.count(b)
 	}
-	return b, err
+	s.noteEnd(name, b)
+	return b, nil
 }
 
 func (s *Set) readNamed(name string, limit Limit) ([]byte, error) {
@@ -57,6 +67,7 @@ func (s *Set) readNamed(name string, limit Limit) ([]byte, error) {
 		return nil, err
 	}
 	b, err := r.all()
+	s.noteWriters(r)
 	if err == nil && r.isRegular() {
 		s.named = append(s.named, r)
 		return b, nil
@@ -92,6 +103,9 @@ func (s *Set) Include(name string) ([]byte, error) {
 	if s.texts == nil {
 		s.texts = make(map[string][]byte)
 	}
+	if _, known := s.texts[name]; !known {
+		s.noteEnd(name, b)
+	}
 	s.texts[name] = b
 	return b, nil
 }
@@ -114,7 +128,9 @@ func (s *Set) readIncluded(name string) ([]byte, error) {
 	if r.isRegular() {
 		s.remember(name, r.info)
 	}
-	return r.all()
+	b, err := r.all()
+	s.noteWriters(r)
+	return b, err
 }
 
 // List returns the names in a folder, without those of folders.

@@ -88,6 +88,44 @@ systemd-run -u old-dnsmasq dnsmasq -d`)
 	o.types(o.blockOf(provisioningPage, "sync forget"))
 }
 
+// slowGenerator rewrites its file in place, and pauses for ten seconds before each host.
+const slowGenerator = `exec >/etc/dhcp/dhcpd.conf
+cat /etc/dhcp/head
+for n in $*; do
+  sleep 10
+  echo "host h$n { hardware ethernet 02:67:00:00:03:0$n; fixed-address 10.67.3.$n; }"
+done
+`
+
+// TestProvisioning_SlowGenerator lets the timer follow a file that belongs to another user.
+func TestProvisioning_SlowGenerator(t *testing.T) {
+	r := newBareRig(t, Options{Nodes: 2, Members: 1})
+	first := r.at(1)
+	o := r.withSystemd(2)
+	o.types("dpkg --install port67.deb")
+	first.types(first.blockOf(provisioningPage, "user add"))
+	o.writes("/etc/port67/sync.token", readFile(t, filepath.Join(r.Node(1).Dir, "sync.token")))
+	o.writes("/etc/port67/ca.crt", readFile(t, filepath.Join(r.Node(1).Data(), "ca.crt")))
+	o.writes("/etc/port67/site.yaml", "")
+	o.writes("/etc/dhcp/head", generatedForISC)
+	o.writes("/etc/dhcp/generator", slowGenerator)
+	o.types(`: >/var/lib/dhcp/dhcpd.leases; sed /sleep/d /etc/dhcp/generator | sh -s 1 2 3
+chown nobody /etc/dhcp/dhcpd.conf`)
+	o.types(o.blockOf(provisioningPage, "context add"))
+	o.types(o.blockOf(provisioningPage, "enable --now"))
+
+	o.types("sh /etc/dhcp/generator 1 2 3 && systemctl restart port67-sync")
+	history := o.types("dhcpctl --context dhcp config history")
+	if got := strings.Count(history, "sync isc"); got != 1 {
+		t.Errorf("got %d revisions, want only that of the first run:\n%s", got, history)
+	}
+	o.sees("journalctl -u port67-sync", "open for writing")
+
+	t.Log("A finished file removes a host.")
+	o.types("sed /sleep/d /etc/dhcp/generator | sh -s 1 2")
+	o.sees("dhcpctl --context dhcp reservation list | grep -c 10.67.3", `(?m)^2$`)
+}
+
 // followsDnsmasq switches to a folder of hosts. Runs overlap, and some are killed.
 func (o operator) followsDnsmasq(healthy ...operator) {
 	o.types(`sed -i 's|isc .* --site|dnsmasq /etc/dnsmasq.conf --local --site|' /etc/port67/sync.env`)

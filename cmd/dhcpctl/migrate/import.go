@@ -34,6 +34,7 @@
 // revision by its comment, or in the state folder if the run had nothing to apply. So a run that is killed
 // leaves nothing to repair.
 //
+// A run takes nothing away while the kernel knows a writer of a file. A longer wait would still be a guess.
 // A run removes hosts only if two readings of the files lack the same hosts, and if the files were not
 // written for a second after the first reading. The files of the command line stay open during that second,
 // so a generator that renames complete files is never waited for.

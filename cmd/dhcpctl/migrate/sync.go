@@ -46,10 +46,11 @@ the first run; a new kind of statement that cannot be imported; a host that is b
 served, but can no longer be imported; hosts that share an address; the loss of a subnet,
 a range, a service address or many hosts; an edit of the cluster's configuration that the
 site file lacks; a site file that has become empty; a host with the address of a router or
-of another reservation. With -o json, the field guard names the case: first_run, omission,
-shared_address, disappearance, removals, edit, empty_site or conflict. --accept does not
-help if a file is empty, invalid or too large. Included files must be at their original
-paths.
+of another reservation; the loss of a host while a generated file ends inside a line. With
+-o json, the field guard names the case: first_run, omission, shared_address,
+disappearance, removals, edit, empty_site, conflict or unfinished. --accept does not help
+if a file is empty, invalid, too large or still open for writing. Included files must be
+at their original paths.
 
 If a new host is left out for a reason that you can correct, the command applies the
 rest, and exits with 1 until you correct the host or add --accept. With -o json, such
@@ -170,6 +171,13 @@ type syncResult struct {
 	behind   []string               // the healthy nodes that have not applied the revision in time
 }
 
+// takesAway reports whether the files remove or change anything in the cluster's configuration.
+func (r *syncResult) takesAway() bool {
+	return slices.ContainsFunc(r.preview.GetChanges(), func(c *adminv1.Change) bool {
+		return c.GetKind() != string(config.Added)
+	})
+}
+
 // name returns the name of the merged text in the messages of a node.
 func (j *syncJob) name() string {
 	return filepath.Base(j.config) + " with " + filepath.Base(j.run.Site)
@@ -200,6 +208,7 @@ func judgeSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncR
 	} else if err := compareSync(inv, c, j, base, r); err != nil {
 		return nil, err
 	}
+	r.refusals = append(r.refusals, j.run.OfLineEnds(j.cutFiles())...)
 	return r, nil
 }
 
@@ -279,8 +288,7 @@ func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base 
 		return err
 	}
 	var losses []syncguard.Refusal
-	takesAway := func(ch *adminv1.Change) bool { return ch.GetKind() != string(config.Added) }
-	if slices.ContainsFunc(d.GetChanges(), takesAway) {
+	if r.takesAway() {
 		now, err := configAt(inv, c, d.GetRevision())
 		if err != nil {
 			return err

@@ -29,11 +29,15 @@ const (
 	syncReadingsMax = 5
 )
 
-// judgeSettled reads and judges the files. A file that is being written lacks hosts, so a reading that loses
-// hosts counts only if the previous reading has lost the same hosts, and nobody has written to its files for
-// syncRest. Equal readings alone would not do, because a busy generator can be caught twice at one place.
+// judgeSettled reads and judges the files. A file that is being written lacks hosts or their settings, so a
+// reading of such a file counts only if it takes nothing away.
+//
+// The kernel does not know every writer. So a reading that loses hosts also needs a previous reading that has
+// lost the same hosts, and whose files nobody has written for syncRest. Equal readings alone would not do,
+// because a busy generator can be caught twice at one place.
 func judgeSettled(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncResult, error) {
 	defer j.files.Reset()
+	j.files.AsksForWriters = true
 	var lost []string
 	rewritten := ""
 	for n := 1; ; n++ {
@@ -44,11 +48,17 @@ func judgeSettled(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*sy
 		if err != nil {
 			return nil, err
 		}
+		open := j.files.BeingWritten()
+		unfinished := open != "" && (len(j.run.Lost) > 0 || r.takesAway())
 		confirmed := rewritten == "" && slices.Equal(lost, j.run.Lost)
-		if len(j.run.Lost) == 0 || confirmed || j.refuses(r) || inv.DryRun {
+		switch {
+		case unfinished && n == syncReadingsMax:
+			return nil, fmt.Errorf("%s: nothing was changed, because a program has the file open for writing: %s",
+				open, repeatWhenWritten)
+		case unfinished:
+		case len(j.run.Lost) == 0 || confirmed || j.refuses(r) || inv.DryRun:
 			return r, nil
-		}
-		if n == syncReadingsMax {
+		case n == syncReadingsMax:
 			return nil, j.errUnsettled(rewritten)
 		}
 		lost = j.run.Lost
@@ -59,12 +69,23 @@ func judgeSettled(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*sy
 	}
 }
 
+const repeatWhenWritten = "repeat the command when the provisioning system has finished writing"
+
+// cutFiles returns the generated files that end inside a line. The end of a line proves nothing in the JSON
+// of Kea, which is valid only if it is complete.
+func (j *syncJob) cutFiles() []string {
+	if j.command == "kea" {
+		return nil
+	}
+	return slices.DeleteFunc(j.files.EndingInsideLine(), func(name string) bool { return name == j.run.Site })
+}
+
 func (j *syncJob) errUnsettled(rewritten string) error {
 	if rewritten == "" {
 		rewritten = j.run.Files
 	}
-	return fmt.Errorf("%s: nothing was changed, because the file keeps changing and lacks the host %s: "+
-		"repeat the command when the provisioning system has finished writing", rewritten, j.run.Lost[0])
+	return fmt.Errorf("%s: nothing was changed, because the file keeps changing and lacks the host %s: %s",
+		rewritten, j.run.Lost[0], repeatWhenWritten)
 }
 
 // readFiles converts the generated files, adds the site file, and records what the result lacks.

@@ -37,6 +37,7 @@ const (
 	Disappearance Guard = "disappearance"
 	Edit          Guard = "edit"
 	Conflict      Guard = "conflict"
+	Unfinished    Guard = "unfinished"
 	// LeftOut fails a run, but holds back no change.
 	LeftOut Guard = "left_out"
 )
@@ -116,6 +117,23 @@ func (r *Run) OfFiles() []Refusal {
 		if !generated[p] {
 			out = append(out, r.disappears("subnet "+p.String()))
 		}
+	}
+	return out
+}
+
+// OfLineEnds returns the refusals for the generated files that end inside a line, if the reading loses a host.
+// Call it after OfConfig.
+func (r *Run) OfLineEnds(files []string) (out []Refusal) {
+	if len(r.Lost) == 0 {
+		return nil
+	}
+	for _, name := range files {
+		out = append(out, Refusal{
+			Guard:  Unfinished,
+			File:   name,
+			Text:   "the file ends inside a line, and the host " + r.Lost[0] + " would be removed or moved",
+			Remedy: "complete the file and end its last line, " + orAccept,
+		})
 	}
 	return out
 }
