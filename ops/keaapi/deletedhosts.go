@@ -99,7 +99,7 @@ func (s *server) describedHost(ctx context.Context, v6 bool, h *host) (*deletedH
 	return d, err
 }
 
-// createAgain is create. If n is an edit of a deleted host, and the caller has not sent the key port67, n gets
+// createAgain is create. If n is an edit of a deleted host, and the command lacks the key port67, n gets
 // the name, the note and the labels of that host. They never cause a refusal, which would lose the host.
 func (s *server) createAgain(ctx context.Context, n *newHost) error {
 	account, err := s.account(ctx)

@@ -121,7 +121,7 @@ func (r *Run) OfFiles() []Refusal {
 	return out
 }
 
-// OfLineEnds returns the refusals for the generated files that end inside a line, if the reading loses a host.
+// OfLineEnds returns the refusals for the generated files that end inside a line, if a host is lost.
 // Call it after OfConfig.
 func (r *Run) OfLineEnds(files []string) (out []Refusal) {
 	if len(r.Lost) == 0 {

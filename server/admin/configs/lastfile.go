@@ -51,8 +51,8 @@ func (p *State) since(revision uint64) (out []storage.Revision) {
 	return out
 }
 
-// checkAgainstLastFile refuses a file that undoes what has changed since the caller's last file. A caller that
-// expects the current revision has seen these changes.
+// checkAgainstLastFile refuses a file that undoes what has changed since the caller's last file. A caller
+// that expects the current revision has seen these changes.
 func checkAgainstLastFile(now *State, next *Next, kept keeping, req *adminv1.ApplyConfigRequest) error {
 	if req.ExpectedRevision != nil || now.lastFile.Revision == 0 || now.isAtLastFile() {
 		return nil
@@ -69,8 +69,8 @@ func checkAgainstLastFile(now *State, next *Next, kept keeping, req *adminv1.App
 	return nil
 }
 
-// undoneSinceLastFile returns the changes since the caller's last file that next undoes. changes lead from the
-// current configuration to next.
+// undoneSinceLastFile returns the changes since the caller's last file that next undoes. changes lead from
+// the current configuration to next.
 func undoneSinceLastFile(now *State, file base, next *config.Config, changes []config.Change, kept keeping,
 ) []*adminv1.Overwritten {
 	if file.config == nil {

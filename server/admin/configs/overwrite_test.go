@@ -97,7 +97,8 @@ func TestRollbackConfig_WhatOthersWrote(t *testing.T) {
 	client := adminv1.NewConfigServiceClient(admintest.Connect(t, cluster))
 	apply := func(text string) {
 		t.Helper()
-		_, err := client.ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{Source: text})
+		req := &adminv1.ApplyConfigRequest{Source: text, Overwrite: true}
+		_, err := client.ApplyConfig(admintest.Deadline(t), req)
 		admintest.WantCode(t, err, codes.OK)
 	}
 	apply(admintest.Source + "  - prefix: 10.70.0.0/24\n")
