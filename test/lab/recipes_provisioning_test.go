@@ -109,10 +109,12 @@ func TestProvisioning_SlowGenerator(t *testing.T) {
 	o.writes("/etc/port67/site.yaml", "")
 	o.writes("/etc/dhcp/head", generatedForISC)
 	o.writes("/etc/dhcp/generator", slowGenerator)
-	o.types(`: >/var/lib/dhcp/dhcpd.leases; sed /sleep/d /etc/dhcp/generator | sh -s 1 2 3
-chown nobody /etc/dhcp/dhcpd.conf`)
-	o.types(o.blockOf(provisioningPage, "context add"))
-	o.types(o.blockOf(provisioningPage, "enable --now"))
+	o.types("sed /sleep/d /etc/dhcp/generator | sh -s 1 2 3; chown nobody /etc/dhcp/dhcpd.conf")
+	o.types("dhcpctl context add dhcp --server 10.67.0.2:6702 --ca /etc/port67/ca.crt " +
+		"--token-file /etc/port67/sync.token")
+	o.writes("/etc/port67/sync.env",
+		`SYNC="isc /etc/dhcp/dhcpd.conf --site /etc/port67/site.yaml --context dhcp"`+"\n")
+	o.types(syncByHand + " --accept && systemctl enable --now port67-sync.timer")
 
 	o.types("sh /etc/dhcp/generator 1 2 3 && systemctl restart port67-sync")
 	history := o.types("dhcpctl --context dhcp config history")
