@@ -47,8 +47,8 @@ func run(args []string, term invocation.Terminal) int {
 	if slices.ContainsFunc(args, cli.AsksForCompletions) { // Cobra keeps completions until the process ends.
 		addCompletions(inv, root)
 	}
-	c, err := cli.Execute(context.Background(), root, trimAddresses(args))
-	return inv.Explain(invocation.WithFlags(err, c))
+	_, err := cli.Execute(context.Background(), root, trimAddresses(args))
+	return inv.Explain(err)
 }
 
 // trimAddresses removes the white space that surrounds addresses copied from web pages and spreadsheets.

@@ -12,7 +12,8 @@ const (
 	// above 15 packets per second.
 	briefARPMax     = 12
 	briefPacketsMax = 14
-	// kernelARPs is the number of requests that Linux sends for a silent address, one per second (mcast_solicit).
+	// kernelARPs is the number of requests that Linux sends for a silent address, one per second
+	// (mcast_solicit).
 	kernelARPs = 3
 	// recheckAfter is the time after which a Linux host that has answered a ping asks for this node's address
 	// (delay_first_probe_time).

@@ -22,7 +22,7 @@ func TestARPLimit_CountsTheRepliesThatPingsCause(t *testing.T) {
 					packets = append(packets, time.Now().Add(recheckAfter))
 				}
 			}
-			time.Sleep(10 * time.Millisecond)
+			<-time.After(10 * time.Millisecond) // in the time of the bubble
 		}
 		slices.SortFunc(packets, time.Time.Compare)
 		for i := briefPacketsMax; i < len(packets); i++ {

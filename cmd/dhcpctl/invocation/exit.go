@@ -74,17 +74,14 @@ func withoutPrefix(s *status.Status, err error) *status.Status {
 // explainStatus prints the error status of a call, and returns the exit code. answerLost is true if
 // the status is that of a lostAnswerError.
 func (inv *Invocation) explainStatus(s *status.Status, answerLost bool) int {
-	reason, lines := "", []string{}
+	reason := ""
+	var violations []*errdetails.BadRequest_FieldViolation
 	for _, d := range s.Details() {
 		switch d := d.(type) {
 		case *errdetails.ErrorInfo:
 			reason = d.GetReason()
 		case *errdetails.BadRequest:
-			for _, v := range d.GetFieldViolations() {
-				if !strings.HasSuffix(s.Message(), v.GetDescription()) {
-					lines = append(lines, v.GetDescription())
-				}
-			}
+			violations = append(violations, d.GetFieldViolations()...)
 		}
 	}
 	switch {
@@ -109,10 +106,12 @@ func (inv *Invocation) explainStatus(s *status.Status, answerLost bool) int {
 		fmt.Fprintf(inv.Err, "dhcpctl: %s\n", inv.Link.unreachable(s))
 		return ExitUnreachable
 	}
-	for _, l := range lines {
-		fmt.Fprintln(inv.Err, l)
+	for _, v := range violations {
+		if !strings.HasSuffix(s.Message(), v.GetDescription()) {
+			fmt.Fprintln(inv.Err, v.GetDescription())
+		}
 	}
-	fmt.Fprintf(inv.Err, "dhcpctl: %s\n", s.Message())
+	fmt.Fprintf(inv.Err, "dhcpctl: %s\n", withFlags(s.Message(), violations, inv.command))
 	if s.Code() == codes.Unimplemented {
 		fmt.Fprintln(inv.Err, "The node runs an older release than this dhcpctl: ask an upgraded node, or use "+
 			"the dhcpctl of that release.")

@@ -1,13 +1,11 @@
 package invocation
 
 import (
-	"errors"
 	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc/status"
 )
 
 // flagsOfFields has the flags whose names do not follow from the fields that they set.
@@ -21,35 +19,23 @@ var flagsOfFields = map[string]string{
 // fieldOrQuote matches a name with underscores, or a quoted text, which is the user's.
 var fieldOrQuote = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[\w./:=-]*_[\w./=-]*\w`)
 
-// WithFlags returns a node's error with the flags of c in place of the fields of the request that they set.
-func WithFlags(err error, c *cobra.Command) error {
-	var call interface{ GRPCStatus() *status.Status }
-	if c == nil || !errors.As(err, &call) {
-		return err
+// withFlags returns the text of a node's error with the flags of c in place of the fields of the request that
+// they set. c may be nil.
+func withFlags(text string, violations []*errdetails.BadRequest_FieldViolation, c *cobra.Command) string {
+	if c == nil {
+		return text
 	}
-	s := status.Convert(err)
-	s = withoutPrefix(s, err)
-	text := s.Message()
-	for _, d := range s.Details() {
-		request, _ := d.(*errdetails.BadRequest)
-		for _, v := range request.GetFieldViolations() {
-			if flag, ok := flagOf(v.GetField(), c); ok {
-				text = strings.Replace(text, v.GetField()+": "+v.GetDescription(), flag+": "+v.GetDescription(), 1)
-			}
+	for _, v := range violations {
+		if flag, ok := flagOf(v.GetField(), c); ok {
+			text = strings.Replace(text, v.GetField()+": "+v.GetDescription(), flag+": "+v.GetDescription(), 1)
 		}
 	}
-	text = fieldOrQuote.ReplaceAllStringFunc(text, func(word string) string {
+	return fieldOrQuote.ReplaceAllStringFunc(text, func(word string) string {
 		if flag, ok := flagOf(word, c); ok {
 			return flag
 		}
 		return word
 	})
-	if text == s.Message() {
-		return err
-	}
-	renamed := s.Proto()
-	renamed.Message = text
-	return status.ErrorProto(renamed)
 }
 
 // flagOf returns the flag of c that sets a field, such as --client-id for reservation.client_id[0]. The flag

@@ -1,17 +1,16 @@
-package invocation_test
+package invocation
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-
-	"port67/cmd/dhcpctl/invocation"
 )
 
-func TestWithFlags(t *testing.T) {
+func TestExplain_NamesFlags(t *testing.T) {
 	c := &cobra.Command{}
 	for _, flag := range []string{"client-id", "without-node", "expect-revision", "address"} {
 		c.Flags().String(flag, "", "")
@@ -28,8 +27,11 @@ func TestWithFlags(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := status.Convert(invocation.WithFlags(s.Err(), c)); got.Message() != e.want || got.Code() != s.Code() {
-			t.Errorf("got %q with %v, want %q", got.Message(), got.Code(), e.want)
+		var printed strings.Builder
+		inv := &Invocation{command: c}
+		inv.Err = &printed
+		if code := inv.Explain(s.Err()); printed.String() != "dhcpctl: "+e.want+"\n" || code != ExitRefused {
+			t.Errorf("got %q and exit code %d, want %q", printed.String(), code, e.want)
 		}
 	}
 }

@@ -45,7 +45,8 @@ type Invocation struct {
 	DryRun      bool          // --dry-run
 	Stale       bool          // --stale
 
-	conn *grpc.ClientConn
+	conn    *grpc.ClientConn
+	command *cobra.Command // nil until its flags are checked
 }
 
 // New returns an invocation that has no connection yet. version is the version of dhcpctl.
@@ -89,6 +90,7 @@ func (inv *Invocation) Reads(c *cobra.Command) *cobra.Command {
 
 // CheckFlags validates the global flags before a command runs.
 func (inv *Invocation) CheckFlags(c *cobra.Command) error {
+	inv.command = c
 	if c.Flags().Changed("cert") && !c.Flags().Changed("token-file") {
 		inv.Link.Token = "" // A token from the environment would take precedence over the flag.
 	}

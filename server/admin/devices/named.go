@@ -208,7 +208,7 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string,
 		return nil
 	}
 	r, d, err := s.named(ctx, "key", *key, (*roster).reservedAs)
-	if update != nil && (err != nil || !r.reservedAs(d, *key)) {
+	if update != nil && (err != nil || !d.reserved) {
 		if *key, err = s.fullName(ctx, *key); err == nil {
 			r, d, err = s.named(ctx, "key", *key, (*roster).reservedAs)
 		}

@@ -60,15 +60,20 @@ func leaseHeadingsOf(cells []string) []string {
 	return headings
 }
 
-// isLeaseList reports whether the headings are those of a list of leases. Some may have been removed.
+// isLeaseList reports whether the headings are those of a list of leases. Some may have been removed. Other
+// tables also have names and times, so these tell only in their original spelling, or beside the status.
 func isLeaseList(cells []string) bool {
-	const telling = "last_time booked_time reusable_time relay_agent_info from_backup reservation_name"
 	headings := leaseHeadingsOf(cells)
-	has := func(heading string) bool { return slices.Contains(headings, heading) }
-	// Tables of customers also have a start and an end, but not with our spelling.
-	return has("address") && has("client") && has("hardware_address") &&
-		(slices.ContainsFunc(strings.Fields(telling), has) || slices.Contains(cells, "start_time") ||
-			slices.Contains(cells, "end_time") || has("status") && has("reserved") && has("end_time"))
+	has := func(list []string, wanted ...string) (n int) {
+		return len(slices.DeleteFunc(wanted, func(h string) bool { return !slices.Contains(list, h) }))
+	}
+	hasDevice := func(list []string) bool { return has(list, "address", "client", "hardware_address") == 3 }
+	isTelling := func(list []string) bool {
+		return has(list, "start_time", "last_time", "end_time", "reservation_name") > 0
+	}
+	return hasDevice(cells) && isTelling(cells) || hasDevice(headings) &&
+		(has(headings, "booked_time", "reusable_time", "relay_agent_info", "from_backup") > 0 ||
+			has(headings, "status", "reserved") == 2 && isTelling(headings))
 }
 
 // leaseKind returns the kind of the column with a heading from leaseHeadingsOf.
@@ -204,7 +209,8 @@ func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 	if !r.leases.byCard {
 		l.hardware = ""
 	}
-	l.firmware = strings.HasPrefix(cell("vendor_class"), "PXEClient")
+	vendor, _, _ := strings.Cut(cell("vendor_class"), ":")
+	l.firmware = vendor == "PXEClient" || vendor == "HTTPClient"
 	l.leaseHolder = leaseHolder{cell("subnet"), l.describeDevice(), strings.Contains(l.unit, "/")}
 	// A spreadsheet may translate true and false.
 	yes, err := truthOf(cell("reserved"))

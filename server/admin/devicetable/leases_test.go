@@ -140,6 +140,15 @@ func TestRead_ListOfLeasesWithRetypedHeadings(t *testing.T) {
 	}
 }
 
+func TestRead_ReservationsAreNoListOfLeases(t *testing.T) {
+	for _, head := range []string{"IP Address,MAC Address,Client ID,Reservation Name", "ip,mac,client_id,start_time"} {
+		got := reservationsIn(t, head+"\n10.0.0.5,,00:aa:bb,x\n", Options{})
+		if want := []string{"10.0.0.5[] [00aabb] []"}; !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", head, got, want)
+		}
+	}
+}
+
 func TestRead_GUIDs(t *testing.T) {
 	for _, text := range []string{
 		"ip,Port GUID\n10.0.0.5,0xb83fd203004a68aa\n",
