@@ -281,7 +281,8 @@ be the name or the hardware address of a device.`,
 }
 
 // getLease fetches one lease.
-func getLease(inv *invocation.Invocation, c *cobra.Command, address string) (*adminv1.GetLeaseResponse, error) {
+func getLease(inv *invocation.Invocation, c *cobra.Command, address string,
+) (*adminv1.GetLeaseResponse, error) {
 	return invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
 		&adminv1.GetLeaseRequest{Address: address, Stale: inv.Stale})
 }

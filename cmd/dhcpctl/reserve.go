@@ -178,8 +178,8 @@ func identifyApart(inv *invocation.Invocation, r *adminv1.Reservation, found *ad
 	if id == "" {
 		remedy = "let this client send a client identifier"
 	}
-	return fmt.Errorf("lease %s: %s, and a reservation would give both devices one address: %s or, if the other "+
-		"device no longer runs, run dhcpctl lease release %s", l.GetAddress(), shared, remedy, others[0])
+	return fmt.Errorf("lease %s: %s, and a reservation would give both devices one address: %s or, if the "+
+		"other device no longer runs, run dhcpctl lease release %s", l.GetAddress(), shared, remedy, others[0])
 }
 
 // locallyAdministered reports whether a hardware address is locally administered (IEEE 802).
