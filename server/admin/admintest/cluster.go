@@ -141,6 +141,14 @@ func (c *Cluster) Forget() {
 	c.noPast = true
 }
 
+// KeepLastEvent simulates a journal that begins with its last event.
+func (c *Cluster) KeepLastEvent() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.past = c.past[len(c.past)-1:]
+	c.raw = c.raw[len(c.raw)-1:]
+}
+
 // History answers a query from the applied entries.
 func (c *Cluster) History(_ context.Context, q history.Query) (history.Page, error) {
 	c.mu.Lock()

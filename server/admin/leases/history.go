@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -33,6 +35,12 @@ func (s *Service) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHi
 	if err != nil {
 		return nil, err
 	}
+	s.Cluster.Read(func(v storage.View) {
+		// The first entries of a restored cluster have the time of its backup.
+		if began, tookOver := v.LastRecovery(); !tookOver && page.Begin != 0 {
+			page.Begin = max(page.Begin, began)
+		}
+	})
 	resp := &adminv1.ListLeaseHistoryResponse{
 		BeginTime: api.TimeOf(page.Begin), NodeId: string(s.Cluster.Self()), NodeName: s.Served().SelfName(),
 	}
@@ -46,6 +54,9 @@ func (s *Service) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHi
 		for i := range page.Events {
 			resp.Holdings = append(resp.Holdings, s.holdingOf(&page.Events[i], q.Until, page.Gaps))
 		}
+		if len(page.Events) == 0 && page.Begin != 0 && q.Until >= page.Begin {
+			resp.Holdings = s.olderHolding(q.Addr, q.Until)
+		}
 		resp.MoreHoldings = page.More
 		return resp, nil
 	}
@@ -57,6 +68,26 @@ func (s *Service) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHi
 		resp.NextPageToken = api.EncodePage(fmt.Sprintf("%d.%d", last.Index, last.Ordinal))
 	}
 	return resp, nil
+}
+
+// olderHolding returns the holder of a at a time, if its lease is older than the journal, as after a restore.
+func (s *Service) olderHolding(a netip.Addr, at int64) []*adminv1.LeaseHolding {
+	var l lease.Lease
+	s.Cluster.Read(func(v storage.View) { l, _ = v.Lease(a) })
+	if l.Status != lease.Bound {
+		return nil
+	}
+	start, until := s.Wall(l.Start), s.Wall(l.Booked)
+	if start.GetSeconds() > at || l.Booked != lease.Never && until.GetSeconds() <= at {
+		return nil
+	}
+	event := &adminv1.LeaseEvent{
+		Time: start, TimeReckoned: true, Kind: adminv1.LeaseEventKind(history.Bound), StartTime: start,
+		Address: lease.FormatUnit(l.Addr, l.Bits), Client: l.Client.Field(), Hostname: l.Hostname,
+		HardwareAddress: config.FormatHardware([]byte(l.CHAddr)), BookedTime: until,
+		Permanent: l.Booked == lease.Never,
+	}
+	return []*adminv1.LeaseHolding{{Event: event, Held: true, UntilTime: until}}
 }
 
 // historyQuery converts a request to a journal query.

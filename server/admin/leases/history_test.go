@@ -169,3 +169,21 @@ func TestListLeaseHistory_NamesARestartedNode(t *testing.T) {
 		t.Errorf("got the node %q and the error %v, want n1", resp.GetNodeName(), err)
 	}
 }
+
+// A restored lease has no event in the journal.
+func TestListLeaseHistory_ALeaseThatIsOlderThanTheJournal(t *testing.T) {
+	c := admintest.Sample(t)
+	c.Apply(admintest.Bind(admintest.Client(9, "tablet"), "10.68.0.0/24", "10.68.0.12"))
+	c.KeepLastEvent()
+	var now lease.Instant
+	c.Read(func(v storage.View) { now = v.Clock() })
+	client := adminv1.NewLeaseServiceClient(admintest.Connect(t, c))
+	for after, want := range map[time.Duration]int{-time.Minute: 0, time.Minute: 1, 3 * time.Hour: 0} {
+		resp, err := client.ListLeaseHistory(admintest.Deadline(t), &adminv1.ListLeaseHistoryRequest{
+			Address: "10.67.1.5", At: timestamppb.New(c.Wall(now).Add(after)),
+		})
+		if err != nil || len(resp.GetHoldings()) != want {
+			t.Errorf("after %v: got %v, %v; want %d holders", after, resp.GetHoldings(), err, want)
+		}
+	}
+}
