@@ -186,7 +186,10 @@ func fetchChanges(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Cre
 		return name, a, err
 	}
 	req.After = nil
-	return fetchBackup(inv, c, req, "", dir, (*backup.Manifest).ExtraName)
+	if name, a, err = fetchBackup(inv, c, req, "", dir, (*backup.Manifest).ExtraName); err != nil {
+		return "", nil, err
+	}
+	return name, a, backup.PruneExtras(dir, a.Cluster)
 }
 
 // fetchBackup writes a backup to the file name or, if name is empty, to the file in dir that nameOf names.

@@ -22,7 +22,7 @@ import (
 )
 
 // If the node does not know where the newest backup ends, it cannot create an incremental backup. A full
-// backup is created instead, unless the newest backup is recent.
+// backup is created instead, however recent the newest backup is.
 func TestBackupCreate_StartsOver(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	stop, err := serve(socket, admintest.Sample(t))
@@ -48,7 +48,7 @@ func TestBackupCreate_StartsOver(t *testing.T) {
 		name, says string
 	}{
 		{2 * time.Hour, invocation.ExitDone, "a whole one", "configuration revision"},
-		{time.Minute, invocation.ExitRefused, "none", "does not know where the newest backup ends"},
+		{time.Minute, invocation.ExitDone, "an extra one", "_extra.backup"},
 	} {
 		dir := t.TempDir()
 		m := backup.Manifest{

@@ -95,6 +95,18 @@ func peek(path string) (Manifest, error) {
 	return m, nil
 }
 
+// extrasMax is the maximum number of extra backups in a folder. Under a very high load, each run creates one.
+const extrasMax = 24
+
+// PruneExtras removes the oldest extra backups of a cluster beyond extrasMax.
+func PruneExtras(dir, cluster string) error {
+	extras, err := list(dir, cluster, extraSuffix)
+	for _, path := range extras[:max(0, len(extras)-extrasMax)] {
+		err = errors.Join(err, os.Remove(path))
+	}
+	return err
+}
+
 // Prune removes old files from the folder that contains name, which must be an intact full backup. It
 // retains name, the newest keep-1 other full backups, and the changes that the oldest kept backup does not
 // contain. Extra backups do not count, because they would displace the backups of earlier days. They are
