@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // generator writes the files of a provisioning system into a folder.
@@ -96,6 +97,21 @@ func TestSync_RemovesNoHostOfAFileThatEndsInsideALine(t *testing.T) {
 	g.says(1, g.sync("dnsmasq")+" -o json", `"guard": "unfinished"`)
 	g.says(0, "reservation list", "10.72.0.54")
 	g.says(0, g.sync("dnsmasq")+" --accept", "is active")
+}
+
+// Somebody has saved an included file long ago, without a line end.
+func TestSync_AnOldFileNeedsNoLineEnd(t *testing.T) {
+	g := newGenerator(t)
+	g.writes("local", "dhcp-range=10.72.0.100,10.72.0.110,255.255.255.0")
+	longAgo := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+	if err := os.Chtimes(g.path("local"), longAgo, longAgo); err != nil {
+		t.Fatal(err)
+	}
+	first := "conf-file=" + g.path("local") + "\ndhcp-host=02:67:00:00:02:01,10.72.0.54\n"
+	g.writes("main", first+"dhcp-host=02:67:00:00:02:02,10.72.0.6\n")
+	g.says(0, g.sync("dnsmasq")+" --accept", "is active")
+	g.writes("main", first)
+	g.says(0, g.sync("dnsmasq"), "is active")
 }
 
 // Libraries for JSON write no line end, and the last brace proves that the file is complete.

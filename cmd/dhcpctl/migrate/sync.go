@@ -208,7 +208,7 @@ func judgeSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncR
 	} else if err := compareSync(inv, c, j, base, r); err != nil {
 		return nil, err
 	}
-	r.refusals = append(r.refusals, j.run.OfLineEnds(j.cutFiles())...)
+	r.refusals = append(r.refusals, j.run.OfLineEnds(j.cutFiles(history, base))...)
 	return r, nil
 }
 

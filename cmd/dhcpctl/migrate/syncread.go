@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"port67/internal/textfile"
 	"port67/ops/importer"
 	"port67/ops/importer/syncguard"
+	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
@@ -69,15 +71,26 @@ func judgeSettled(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*sy
 	}
 }
 
+// clocksApart is the tolerated difference between the clocks of the file system and of the cluster.
+const clocksApart = 10 * time.Minute
+
 const repeatWhenWritten = "repeat the command when the provisioning system has finished writing"
 
 // cutFiles returns the generated files that end inside a line. The end of a line proves nothing in the JSON
-// of Kea, which is valid only if it is complete.
-func (j *syncJob) cutFiles() []string {
+// of Kea, which is valid only if it is complete. A file that is older than the revision of the last run was
+// part of that run, so it has lost no host.
+func (j *syncJob) cutFiles(history []*adminv1.Revision, base uint64) []string {
 	if j.command == "kea" {
 		return nil
 	}
-	return slices.DeleteFunc(j.files.EndingInsideLine(), func(name string) bool { return name == j.run.Site })
+	var applied time.Time
+	if i := slices.IndexFunc(history, func(r *adminv1.Revision) bool { return r.GetRevision() == base }); i >= 0 {
+		applied = history[i].GetCreateTime().AsTime()
+	}
+	return slices.DeleteFunc(j.files.EndingInsideLine(), func(name string) bool {
+		info, err := os.Stat(name)
+		return name == j.run.Site || err == nil && info.ModTime().Before(applied.Add(-clocksApart))
+	})
 }
 
 func (j *syncJob) errUnsettled(rewritten string) error {
