@@ -215,6 +215,9 @@ lacked. These records are accepted if the file also contains the last record of 
 backup.`,
 		Example: "  dhcpctl audit verify audit.json --cluster", Args: cli.Exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
+			if offline && online {
+				return cli.Usagef(c, "--offline and --cluster cannot be used together")
+			}
 			exported, err := readRecords(args[0])
 			if err != nil {
 				return err
@@ -250,7 +253,6 @@ backup.`,
 	}
 	c.Flags().BoolVar(&offline, "offline", false, "check only the file, even if a flag names a cluster")
 	c.Flags().BoolVar(&online, "cluster", false, "also compare the last record with the cluster's copy")
-	c.MarkFlagsMutuallyExclusive("offline", "cluster")
 	return c
 }
 

@@ -106,9 +106,9 @@ func (inv *Invocation) explainStatus(s *status.Status, answerLost bool) int {
 		fmt.Fprintf(inv.Err, "dhcpctl: %s\n", inv.Link.unreachable(s))
 		return ExitUnreachable
 	}
-	for _, v := range violations {
+	for i, v := range violations {
 		if !strings.HasSuffix(s.Message(), v.GetDescription()) {
-			fmt.Fprintln(inv.Err, v.GetDescription())
+			fmt.Fprintln(inv.Err, withFlags(v.GetDescription(), violations[i:i+1], inv.command))
 		}
 	}
 	fmt.Fprintf(inv.Err, "dhcpctl: %s\n", withFlags(s.Message(), violations, inv.command))
