@@ -38,12 +38,13 @@ func (c *Compiled) WithoutLabelled(e *Effective, sub *CompiledSubnet, pool *Comp
 	out.Options6 = e.Options6.copied()
 	out.Options6.Options = slices.Clone(out.Options6.Options)
 	removed := false
+	isReserved := m.Reservation != nil && m.Reservation.Address == m.Address // The guard of a pool is no bar.
 	compare := func(others []string, machine *Machine) {
 		var other *Effective
 		switch {
 		case sub != nil && sub.Open(classes) != sub.Open(others):
 			other = c.EffectiveFor(nil, nil, nil, others)
-		case pool != nil && pool.Open(classes) != pool.Open(others):
+		case pool != nil && !isReserved && pool.Open(classes) != pool.Open(others):
 			other = c.EffectiveFor(sub, nil, m.Reservation, others)
 		default:
 			other = c.EffectiveFor(sub, pool, m.Reservation, others)
