@@ -25,10 +25,14 @@ func TestReserve_DevicesThatShareACard(t *testing.T) {
 	r.binds(0x30, "10.72.0.100")
 	r.bindsAs(behind, "10.72.0.101")
 
-	r.says(1, "device reserve doorbell", "shares its hardware address with the device at 10.72.0.10")
+	r.says(1, "device reserve doorbell", "shares its hardware address with another running device")
 	r.says(1, "lease reserve 10.72.0.100", "also has a lease for 10.72.0.101.*lease release 10.72.0.101")
 	r.says(1, "lease reserve 10.72.0.101 --by both", "both devices one address: leave out --by")
-	r.says(0, "lease reserve 10.72.0.101 --dry-run", "10.72.0.101 for id:00aa")
+	r.says(0, "reservation add --address 10.72.0.101 --hardware @30 --dry-run", "also has a lease for 10.72.0.100")
+	r.says(0, "lease reserve 10.72.0.101 --hostname bell", "10.72.0.101 for id:00aa")
+	r.says(1, "reservation update doorbell --note x", "several devices show the hardware address")
+	r.says(1, "device reserve 10.72.0.100 --label a=b", "shares its hardware address")
+	r.says(0, "reservation delete bell --yes", "deleted")
 
 	r.says(0, "lease release 10.72.0.101", "released")
 	r.says(0, "lease reserve 10.72.0.100", "10.72.0.100 for @30")

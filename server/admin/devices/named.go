@@ -226,6 +226,9 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string,
 	}
 	// The name that a client sends does not delete a reservation that has another name.
 	byName := r.reservedAs(d, *key)
+	if !byName && s.isSeveral(r, d) {
+		return api.ErrField("key", "several devices show the hardware address of %q: give the reserved address", *key)
+	}
 	if all = slices.DeleteFunc(all, func(o *adminv1.Reservation) bool {
 		hasOther := update == nil && o.GetName()+o.GetHostname() != ""
 		return !search.For(*key).Is(o.GetName(), o.GetHostname()) && (byName || hasOther)
@@ -243,6 +246,18 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string,
 	}
 	return api.ErrField("subnet", "missing: %q has reservations in %s", *key,
 		api.Candidates(all, (*adminv1.Reservation).GetSubnet))
+}
+
+// isSeveral reports whether d stands for several running devices that show one card, and no reservation of
+// that card has made them one.
+func (s *Service) isSeveral(r *roster, d *summary) (shared bool) {
+	for t := range r.chain(d.start) {
+		if t.kind == reserved && t.by == byHardware {
+			return false
+		}
+		shared = shared || t.kind == boundLease && len(s.SharersOfCard(t.addr)) > 0
+	}
+	return shared
 }
 
 // fullName returns the name of the device that a search for name finds by its whole name, for example with
@@ -386,6 +401,10 @@ func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevice
 // changesFor returns the changes after which a device has a reservation with these labels, or why not.
 func (s *Service) changesFor(r *roster, d *summary, labels map[string]string,
 ) (changes []*adminv1.ReservationChange, why string) {
+	if s.isSeveral(r, d) {
+		return nil, "shares its hardware address with another running device: use dhcpctl lease reserve for " +
+			"each address, and then change each reservation by its address"
+	}
 	sub, here := r.subnet(d), false
 	for _, own := range s.reservationsOf(r, d) {
 		prefix, err := netip.ParsePrefix(own.GetSubnet())
@@ -406,10 +425,6 @@ func (s *Service) changesFor(r *roster, d *summary, labels map[string]string,
 		return changes, ""
 	} else if sub == nil {
 		return nil, "is in no configured subnet: add its subnet first"
-	}
-	if others := s.SharersOfCard(d.place.addr); len(others) > 0 {
-		return nil, "shares its hardware address with the device at " + others[0] + ": use dhcpctl lease reserve " +
-			"for each address"
 	}
 	made := &adminv1.Reservation{Subnet: sub.Prefix.String(), Name: d.name, Labels: labels}
 	switch {

@@ -185,11 +185,10 @@ const labelMark = "label:"
 const infobloxMark = "EA-"
 
 // columnsOf returns the columns for a row of headings. A column that only fits a field is a label, until
-// choose has compared it with the other columns.
-func columnsOf(headings []string) []Column {
+// choose has compared it with the other columns. ofLeases is the result of listHeadings.
+func columnsOf(headings, ofLeases []string) []Column {
 	infoblox := len(headings) > 0 && isInfoblox(headings[0])
 	out, windows := make([]Column, len(headings)), isWindows(headings)
-	leases, ofLeases := isLeaseList(headings), leaseHeadingsOf(headings)
 	for i, cell := range headings {
 		cell = csvfile.Unguard(cell)
 		plain := plainHeading(cell)
@@ -197,7 +196,7 @@ func columnsOf(headings []string) []Column {
 		key, marked := cutMark(cell, labelMark)
 		own, added := cutMark(cell, infobloxMark)
 		switch {
-		case leases && ofLeases[i] != "":
+		case ofLeases != nil && ofLeases[i] != "":
 			c.fits, c.kind = leaseKind(ofLeases[i]), fieldNobody
 		case marked:
 			c.fits, c.Label, c.named = "", key, true

@@ -29,6 +29,7 @@ var ErrNoTable = errors.New("no column for hardware addresses, client identifier
 
 // head describes where a table begins and how its cells are separated.
 type head struct {
+	ofLeases  []string  // as from listHeadings
 	separator rune      // 0 for a list with spaces
 	number    int       // the row number of the headings; 0 if there are none
 	width     int       // the number of cells in that row, including empty cells at its end
@@ -114,7 +115,8 @@ func (r *Reader) headAt(rows []csvfile.Row, separator rune) head {
 		isComment(row) && len(below) > 0 && len(row) > 1 && !slices.ContainsFunc(below, isSplit) {
 		return head{}
 	}
-	columns := columnsOf(h.headings)
+	h.ofLeases = listHeadings(h.headings, below)
+	columns := columnsOf(h.headings, h.ofLeases)
 	client, address, subnet, likely := false, false, false, map[string]bool{}
 	for _, c := range columns {
 		certain := separator != 0 && (c.exact || endsAs(c.fits, plainHeading(c.Name)))

@@ -70,7 +70,7 @@ func (r *Reader) infobloxSection(kind string, s *csvfile.Scanner) error {
 	case len(headings) > columnsMax:
 		return errTooWide
 	}
-	err := r.addSection(kind, columnsOf(headings), len(s.Cells))
+	err := r.addSection(kind, columnsOf(headings, nil), len(s.Cells))
 	if err == nil {
 		r.sections[kind].setHeadings(headings)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -41,8 +42,6 @@ func leaseHeading(cell string) string {
 		return "address"
 	case fieldHardware:
 		return "hardware_address"
-	case fieldClientID:
-		return "client"
 	}
 	return ""
 }
@@ -60,23 +59,36 @@ func leaseHeadingsOf(cells []string) []string {
 	return headings
 }
 
-// isLeaseList reports whether the headings are those of a list of leases. Some may have been removed. Other
-// tables also have names and times, so these tell only in their original spelling, or beside the status.
-func isLeaseList(cells []string) bool {
+// leaseClient matches the client of a lease, which no other table writes in this form.
+var leaseClient = regexp.MustCompile(`^(id:[[:xdigit:]]+|hw:\d+:[[:xdigit:]:]+|duid:[[:xdigit:]]+/(na|pd):\w+)$`)
+
+// listHeadings returns the headings that a list of leases has when it is written, or nil for another table.
+// below has some of the rows. The values of the columns client and status show what they are, so their
+// headings can be anything, and all other columns can be missing.
+func listHeadings(cells []string, below []csvfile.Row) []string {
+	cells = slices.Clone(cells)
+	hasClients := false
+	for i := range cells {
+		holds := func(is func(string) bool) bool {
+			return slices.ContainsFunc(below, func(o csvfile.Row) bool { return i < len(o.Cells) && is(o.Cells[i]) })
+		}
+		switch _, isLabel := cutMark(cells[i], labelMark); {
+		case isLabel:
+		case !hasClients && holds(leaseClient.MatchString):
+			cells[i] = "client"
+			hasClients = true
+		case holds(func(cell string) bool { return strings.HasPrefix(cell, "LEASE_STATUS_") }):
+			cells[i] = "status"
+		}
+	}
 	headings := leaseHeadingsOf(cells)
-	has := func(list []string, wanted ...string) (n int) {
-		return len(slices.DeleteFunc(wanted, func(h string) bool { return !slices.Contains(list, h) }))
+	if !hasClients || !slices.Contains(headings, "address") {
+		return nil
 	}
-	hasDevice := func(list []string) bool { return has(list, "address", "client", "hardware_address") == 3 }
-	isTelling := func(list []string) bool {
-		return has(list, "start_time", "last_time", "end_time", "reservation_name") > 0
-	}
-	return hasDevice(cells) && isTelling(cells) || hasDevice(headings) &&
-		(has(headings, "booked_time", "reusable_time", "relay_agent_info", "from_backup") > 0 ||
-			has(headings, "status", "reserved") == 2 && isTelling(headings))
+	return headings
 }
 
-// leaseKind returns the kind of the column with a heading from leaseHeadingsOf.
+// leaseKind returns the kind of the column with a heading from listHeadings.
 func leaseKind(heading string) string {
 	switch heading {
 	case "address", "subnet", "hostname", "hardware_address":
@@ -89,7 +101,7 @@ func leaseKind(heading string) string {
 
 // leaseList holds the rows of a list of leases that give reservations.
 type leaseList struct {
-	headings []string // of the columns, as from leaseHeadingsOf
+	headings []string // of the columns, as from listHeadings
 	byCard   bool     // the column hardware_address is read
 	best     map[leaseHolder]leaseRow
 	shared   map[leaseHolder]bool // the cards and GUIDs that several running devices show
@@ -114,7 +126,7 @@ type leaseRow struct {
 
 // openLeases finds the current address and the current prefix of each device.
 func (r *Reader) openLeases() {
-	list := &leaseList{headings: leaseHeadingsOf(r.head.headings), best: map[leaseHolder]leaseRow{}}
+	list := &leaseList{headings: r.head.ofLeases, best: map[leaseHolder]leaseRow{}}
 	for _, c := range r.Columns {
 		list.byCard = list.byCard || list.headings[c.index] == "hardware_address" && c.kind == fieldHardware
 	}

@@ -133,6 +133,7 @@ func TestRead_ListOfLeasesWithRetypedHeadings(t *testing.T) {
 	for _, head := range []string{
 		"Address,Status,Client,Hardware Address,Hostname,Subnet,Reserved,Last Time,Circuit ID,DUID,Vendor Class",
 		"IP address,STATUS,Client ID,MAC,Host name,subnet,reserved,last-time,circuit_id,duid,vendor_class",
+		"address,Zustand,Kennung,hardware_address,hostname,subnet,reserved,last_time,circuit_id,duid,vendor_class",
 	} {
 		if got := reservationsIn(t, head+"\n"+rows, Options{}); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", head, got, want)
@@ -140,9 +141,18 @@ func TestRead_ListOfLeasesWithRetypedHeadings(t *testing.T) {
 	}
 }
 
+func TestRead_ListOfLeasesWithFewColumns(t *testing.T) {
+	const text = "IP Address,State,Client ID,MAC\n10.0.0.9,LEASE_STATUS_BOUND,id:00aa,02:67:00:00:00:01\n" +
+		"10.0.0.5,LEASE_STATUS_OFFERED,id:00bb,02:67:00:00:00:02\n"
+	got := reservationsIn(t, text, Options{SharesCard: func(string) bool { return true }})
+	if want := []string{"10.0.0.9[] [00aa] []"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestRead_ReservationsAreNoListOfLeases(t *testing.T) {
 	for _, head := range []string{"IP Address,MAC Address,Client ID,Reservation Name", "ip,mac,client_id,start_time"} {
-		got := reservationsIn(t, head+"\n10.0.0.5,,00:aa:bb,x\n", Options{})
+		got := reservationsIn(t, head+"\n10.0.0.5,,hex:00aabb,x\n", Options{})
 		if want := []string{"10.0.0.5[] [00aabb] []"}; !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", head, got, want)
 		}

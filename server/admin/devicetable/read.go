@@ -148,8 +148,8 @@ func Open(file []byte, o Options) (r *Reader, err error) {
 	case r.head.infoblox:
 		return r, r.openInfoblox()
 	case r.Headed:
-		err = r.addSection("", columnsOf(r.head.headings), r.head.width)
-		if err == nil && isLeaseList(r.head.headings) {
+		err = r.addSection("", columnsOf(r.head.headings, r.head.ofLeases), r.head.width)
+		if err == nil && r.head.ofLeases != nil {
 			r.openLeases()
 		}
 	case r.head.width > columnsMax:

@@ -47,6 +47,7 @@ func (s *Service) foresee(ctx context.Context, c transition) (warnings []string)
 		warnings = c.strayRouters(v.Config())
 	})
 	warnings = append(warnings, s.placeWarnings(ctx, c)...)
+	warnings = append(warnings, s.sharedCardWarnings(c.now)...)
 	if c.gone && block.Deletable() { // The deletion also ends the wait for the old device.
 		if c.was != nil && c.was.Address == block.Addr {
 			ended = 0
@@ -81,6 +82,23 @@ func (s *Service) foresee(ctx context.Context, c transition) (warnings []string)
 			"device can get that address only %s", a, s.DescribeWait(effects.Waits[a])))
 	}
 	return append(warnings, s.SeparationWarnings(effects.Separated)...)
+}
+
+// sharedCardWarnings names the other running devices that r would give its address. r may be nil. A person
+// knows whether these are earlier systems of one machine.
+func (s *Service) sharedCardWarnings(r *config.Reservation) []string {
+	if r == nil {
+		return nil
+	}
+	var own lease.Lease
+	s.Cluster.Read(func(v storage.View) { own = running(v, r.Address) })
+	namesCard := slices.ContainsFunc(r.Hardware, func(card []byte) bool { return string(card) == own.CHAddr })
+	others := s.SharersOfCard(r.Address)
+	if !namesCard || len(others) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("this hardware address also has a lease for %s under another client identifier; "+
+		"if that is another device, both get %v, so reserve by client identifier instead", others[0], r.Address)}
 }
 
 // effectsOf returns what c does to the addresses that are served without a quorum.
