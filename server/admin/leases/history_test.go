@@ -11,6 +11,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
 // kinds lists events as KIND:ADDRESS, newest first.
