@@ -6,7 +6,7 @@
 #   questions: [http 10.67.2.10 boot.ipxe]
 #   right: {/status: 200, /out/4: (absent)}
 
-- why: A site can set the option codes that ordinary replies do not need.
+- why: A site can set the option codes that ordinary replies do not need. The default ping is not "off".
   questions: ['GET /v1/options?prefix=10.67.0.0/16']
   right:
     /out/options/77: (present)
@@ -23,3 +23,13 @@
     /out/options/157: (present)
     /out/options/161: (present)
     /out/options/221: (present)
+    /out/inherited/values/probe.icmp: (absent)
+- why: The default ping is not "off", so probe.icmp has no value unless a key of probe is set.
+  questions: ["dhcpctl subnet show 'Annex (old)' -o json"]
+  right: {/out/settings/values/probe.icmp: (absent)}
+- why: The API reports probe.icmp in the same way.
+  questions: [GET /v1/subnets/10.67.0.0/16]
+  right: {/out/subnet/settings/values/probe.icmp: (absent)}
+- why: The host of the clients answers for the whole subnet, so its answers keep no address from a client.
+  questions: ['sh sh offer.sh 70 # after the deletion']
+  right: {/out/1: 10.67.1.19}
