@@ -27,7 +27,8 @@ func Cell(words string) string {
 // Guard escapes a cell so that no spreadsheet treats it as a formula, because clients choose some of the
 // values in tables. Unguard reverses it.
 func Guard(words string) string {
-	if words = Cell(words); isPlain(words) {
+	words = Cell(words)
+	if isPlain(words) {
 		return words
 	}
 	return formula.ReplaceAllString(words, "$1'$2")

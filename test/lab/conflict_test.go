@@ -128,7 +128,7 @@ func TestConflict_ForeignServer(t *testing.T) {
 		if listed, err = l.Ctl(ctx, 1, "node", "foreign-servers", "-o", "wide"); err != nil {
 			return err
 		}
-		if !strings.Contains(listed, "10.67.0.250") || !strings.Contains(listed, "heard") {
+		if strings.Count(listed, "\n10.67.0.250 ") != 3 || !strings.Contains(listed, "heard") { // one row per node
 			return errors.New(listed)
 		}
 		return nil
@@ -136,7 +136,7 @@ func TestConflict_ForeignServer(t *testing.T) {
 		t.Fatalf("%v\n%s", err, dnsmasq.Output())
 	}
 	t.Logf("noticed:\n%s", listed)
-	if strings.Count(listed, "\n") != 2 {
+	if strings.Count(listed, "\n") != 1+strings.Count(listed, "\n10.67.0.250 ") {
 		t.Errorf("more than the other server is listed")
 	}
 	if log := l.Node(1).Log(); !strings.Contains(log, "foreign DHCP server detected") {

@@ -191,7 +191,8 @@ func keyOf(clientID string) lease.Key {
 
 // identified returns l with the identifier by which its device is reserved.
 func (list *leaseList) identified(l leaseRow) leaseRow {
-	if l.shared = list.shared[l.leaseHolder]; l.shared {
+	l.shared = list.shared[l.leaseHolder]
+	if l.shared {
 		l.hardware = ""
 		l.device = l.clientID
 	} else if l.hardware != "" {

@@ -30,6 +30,6 @@
 - why: The API reports probe.icmp in the same way.
   questions: [GET /v1/subnets/10.67.0.0/16]
   right: {/out/subnet/settings/values/probe.icmp: (absent)}
-- why: The host of the clients answers for the whole subnet, so its answers keep no address from a client.
+- why: The host of the clients answers for most of the subnet, so its answers keep no address from a client.
   questions: ['sh sh offer.sh 70 # after the deletion']
   right: {/out/1: 10.67.1.19}

@@ -99,7 +99,7 @@
 - why: These metrics measure the machine, the clock, or the entries in the log.
   path: '^/port67_(exchange_seconds_(bucket|sum)|raft_(batch_commands|commit_seconds|fsync_seconds)_|disk_free_bytes|(certificate_left|commit_time|lease_log_behind|receiver_behind|raft_snapshot_age)_seconds)'
   part: '.+'
-- why: The host of the clients answers for the whole subnet, which the last release notices only after many pings.
+- why: The host of the clients answers for most of the subnet, which the last release notices only after many pings.
   path: '^/port67_probes_total\{result="(in_use|disbelieved)"\}'
   part: '\d+'
 - why: While a receiver has no key, its deliveries fail as often as the node tries them.
