@@ -41,7 +41,7 @@ func (l *link) Probe(ctx context.Context, targets []dhcp4.Probe) ([]dhcp4.ProbeA
 
 // answers reports whether a squatter, a router or a running client answers a probe of a.
 func (w *world) answers(a netip.Addr) bool {
-	return w.isUsed(a) || w.echoes.Load() && a.As4()[1] == walled
+	return w.isUsed(a) || w.echoes.Load() && a.Is4() && a.As4()[1] == walled
 }
 
 // isUsed reports whether a squatter or a running client answers a probe of a.
