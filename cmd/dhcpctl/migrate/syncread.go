@@ -84,7 +84,8 @@ func (j *syncJob) cutFiles(history []*adminv1.Revision, base uint64) []string {
 		return nil
 	}
 	var applied time.Time
-	if i := slices.IndexFunc(history, func(r *adminv1.Revision) bool { return r.GetRevision() == base }); i >= 0 {
+	isBase := func(r *adminv1.Revision) bool { return r.GetRevision() == base }
+	if i := slices.IndexFunc(history, isBase); i >= 0 {
 		applied = history[i].GetCreateTime().AsTime()
 	}
 	return slices.DeleteFunc(j.files.EndingInsideLine(), func(name string) bool {

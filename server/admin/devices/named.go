@@ -227,7 +227,8 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string,
 	// The name that a client sends does not delete a reservation that has another name.
 	byName := r.reservedAs(d, *key)
 	if !byName && s.isSeveral(r, d) {
-		return api.ErrField("key", "several devices show the hardware address of %q: give the reserved address", *key)
+		return api.ErrField("key", "several devices show the hardware address of %q: give the reserved address",
+			*key)
 	}
 	if all = slices.DeleteFunc(all, func(o *adminv1.Reservation) bool {
 		hasOther := update == nil && o.GetName()+o.GetHostname() != ""

@@ -60,7 +60,8 @@ func leaseHeadingsOf(cells []string) []string {
 }
 
 // leaseClient matches the client of a lease, which no other table writes in this form.
-var leaseClient = regexp.MustCompile(`^(id:[[:xdigit:]]+|hw:\d+:[[:xdigit:]:]+|duid:[[:xdigit:]]+/(na|pd):\w+)$`)
+var leaseClient = regexp.MustCompile(
+	`^(id:[[:xdigit:]]+|hw:\d+:[[:xdigit:]:]+|duid:[[:xdigit:]]+/(na|pd):\w+)$`)
 
 // listHeadings returns the headings that a list of leases has when it is written, or nil for another table.
 // below has some of the rows. The values of the columns client and status show what they are, so their

@@ -97,8 +97,9 @@ func (s *Service) sharedCardWarnings(r *config.Reservation) []string {
 	if !namesCard || len(others) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("this hardware address also has a lease for %s under another client identifier; "+
-		"if that is another device, both get %v, so reserve by client identifier instead", others[0], r.Address)}
+	return []string{fmt.Sprintf("this hardware address also has a lease for %s under another client "+
+		"identifier; if that is another device, both get %v, so reserve by client identifier instead",
+		others[0], r.Address)}
 }
 
 // effectsOf returns what c does to the addresses that are served without a quorum.
