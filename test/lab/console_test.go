@@ -308,11 +308,13 @@ func TestConsole(t *testing.T) {
 	b.do("its device", click(`//td/a[contains(@href, "#/device/")]`))
 	b.see("udhcp ") // The vendor class ends with the version.
 	b.press("Reserve…")
+	b.until(`document.querySelector("dialog [name=address]") !== null`) // The lease is read first.
 	b.shows(`document.querySelector("dialog [name=address]").value`, bound.Address)
 	b.press("Cancel")
 	b.do("its pool", click(`//dd/a[text()="10.67.1.0-10.67.255.250"]`), chromedp.WaitVisible("td > [aria-current]"))
 	b.open("Leases")
 	b.choose(bound.Address, "Reserve")
+	b.until(`document.querySelector("dialog [name=address]") !== null`)
 	b.log.provoke(refusalErrors(400, "/v1/reservations"))
 	b.do("an address elsewhere", chromedp.SetValue("dialog [name=address]", "192.0.2.1"))
 	b.press("Reserve")
