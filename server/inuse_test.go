@@ -11,6 +11,8 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
 	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
 	"port67/server/diag/explain"
@@ -350,6 +352,44 @@ subnets: [{prefix: "2001:db8:67::/64", allocation: lowest, pools: ["2001:db8:67:
 		}
 		if got, _ := gets(s.say(relayed)); len(got) != 1 || strings.Fields(got[0])[0] != c.want {
 			t.Errorf("a client that names %v gets %v, want %s", c.named, got, c.want)
+		}
+	}
+}
+
+// The log knows no holds, so it may give the address that a node is pinging to another client.
+func TestInUse_AddressGoesToAnotherClientDuringThePing(t *testing.T) {
+	first := netip.MustParseAddr("10.67.1.1")
+	card := []byte{2, 0x67, 0, 0, 0, 2}
+	key := lease.HardwareKey(1, card)
+	logOffers := func(s *scene) {
+		link := storage.ViewOf(s.State).Config().Links[0].Name
+		client := storage.Client{Key: key, HType: 1, CHAddr: string(card)}
+		if err := s.Must(storage.Offer{Client: client, Link: link, Wish: first}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The state of a follower may not show the result of its own proposal yet.
+	nodeOffers := func(s *scene) {
+		link := storage.ViewOf(s.State).Config().Links[0].Name
+		s.server.offers.Hold(exchange.Client{Key: key, Link: link}, dhcp.Offer{Addr: first}, true, s.clock.now)
+	}
+	for _, c := range []struct {
+		name      string
+		meanwhile func(s *scene)
+		squatters int
+		wantHolds int
+	}{
+		{"the log has offered it", logOffers, 0, 1},
+		{"this node has offered it", nodeOffers, 0, 2},
+		{"this node has offered it, and a device answers", nodeOffers, 1, 2},
+	} {
+		s := poolScene(t, "", "10.67.1.1-10.67.1.9")
+		s.unexplained = true
+		s.squat(first.String(), c.squatters, serverCard)
+		s.duringProbe = func() { c.meanwhile(s) }
+		got := s.offerTo("mac=026700000001")
+		if holds, _ := s.server.offers.Len(); got != "10.67.1.2" || holds != c.wantHolds {
+			t.Errorf("%s: got %s and %d holds, want 10.67.1.2 and %d", c.name, got, holds, c.wantHolds)
 		}
 	}
 }

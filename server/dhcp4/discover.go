@@ -153,8 +153,8 @@ func (c *chooser) firm(a netip.Addr) (bool, lease.Seconds) {
 		return false, 0
 	}
 	_, reserved := s.ReservationAt(a)
-	l, ok := c.view.Lease(a)
-	booked := ok && l.FreeFrom() > c.view.Clock() && !(s.EarlyReuse && l.GivenBack())
+	l, _ := c.view.Lease(a)
+	booked := isBooked(&l, s, c.view.Clock())
 	if booked && l.Status == lease.Bound {
 		_, known := c.reservation(c.place.link)
 		if !known && !l.BOOTP && !c.owns(&l) {
@@ -163,6 +163,18 @@ func (c *chooser) firm(a netip.Addr) (bool, lease.Seconds) {
 		return true, l.Remaining(c.view.Clock())
 	}
 	return booked || reserved, 0
+}
+
+// isBooked reports whether l, a lease in s, keeps its address from other clients at now.
+func isBooked(l *lease.Lease, s *config.CompiledSubnet, now lease.Instant) bool {
+	return l.FreeFrom() > now && !(s.EarlyReuse && l.GivenBack())
+}
+
+// IsBookedForOther reports whether the log keeps a for another client than k.
+func IsBookedForOther(v storage.View, a netip.Addr, k lease.Key) bool {
+	s, ok := v.Config().SubnetOf(a)
+	l, _ := v.Lease(a)
+	return ok && l.Client != k && isBooked(&l, s, v.Clock())
 }
 
 // followsBOOTP reports whether keep-expiry gives at most the usual lease time for a, because its lease began

@@ -139,6 +139,23 @@ func (t *Offers) Withdraw(a netip.Addr) {
 	}
 }
 
+// WithdrawFrom removes this node's offer of address a, if it is an offer to c.
+func (t *Offers) WithdrawFrom(c Client, a netip.Addr) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byClient[c].Addr == a {
+		t.forget(c)
+	}
+}
+
+// IsHeld reports whether this node holds address a for c. The hold may have expired, but no other has
+// replaced it.
+func (t *Offers) IsHeld(c Client, a netip.Addr) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.byClient[c].Addr == a
+}
+
 // Settle records the committed result r for an address that c was offered or asked for. The address stays on
 // hold until this node's state shows the result. Otherwise it would look free while the state lags, and be
 // offered to another client, which would then get a NAK. A declined address is held without a client.
