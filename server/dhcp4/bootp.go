@@ -94,7 +94,8 @@ func (c *chooser) bootAddr() (a netip.Addr, booked bool, r storage.Refusal) {
 		}
 	}
 	search := func() {
-		if a, booked, r = c.view.SuitableBOOTP(client, link, wish, &own, taken); r != storage.Granted {
+		a, booked, r = c.view.SuitableBOOTP(client, link, wish, &own, taken)
+		if r != storage.Granted {
 			a, booked, r = c.view.SuitableBOOTP(client, link, wish, nil, taken)
 		}
 	}

@@ -71,8 +71,9 @@ func (p *prober) routeEcho(a netip.Addr, echo []byte) (err error) {
 	}
 	vrfs := []int{0}
 	if p.links.hasVRF {
-		if vrfs = p.links.servedVRFs(); p.links.linkOf(a) != nil {
-			vrfs = []int{p.links.linkOf(a).vrf}
+		vrfs = p.links.servedVRFs()
+		if on := p.links.linkOf(a); on != nil {
+			vrfs = []int{on.vrf}
 		}
 	}
 	err = unix.ENETUNREACH
