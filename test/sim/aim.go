@@ -83,6 +83,12 @@ var aims = map[string]aim{
 		pool:    24,
 		weights: &actionWeights{forgets: 10, declines: 100},
 	},
+	"squatters": { // The log offers the address of a dozing squatter, and the client misses the OFFER.
+		faults:  []string{"crash", "late applying"},
+		weights: &actionWeights{renews: 50, forgets: 70, moves: 100},
+		set:     func(c *cluster) { c.squatters, c.squattersDoze, c.net.lost = c.o.Pool*3/4, true, 200 },
+		devices: 24, pool: 16, nodes: []int{3, 5}, lasts: 2 * time.Minute,
+	},
 	"deletions": {
 		faults:  []string{"lease deleted by force"},
 		weights: &actionWeights{renews: 30, hurries: 80, sleeps: 100},

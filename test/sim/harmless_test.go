@@ -10,8 +10,8 @@ var harmless = []struct{ why, names string }{
 	{"a vendor class is only stored for display", "Bind.VendorClass Extend.VendorClass"},
 	{"it only decides when a join token ends", "AddToken.Makers"},
 	{
-		"it only changes which free address is chosen; an import chooses none",
-		"Offer.Client.OfferInUse Bind.Client.OfferInUse TakeLease.Client.OfferInUse",
+		"it only changes which address is chosen, which is played for Offer; an import chooses none",
+		"Bind.Client.OfferInUse TakeLease.Client.OfferInUse",
 	},
 	{"it is in no log; the simulated nodes apply with it, and the judge without it", "SetConfig.Ahead"},
 	{"Apply records the origin, and applies the command inside unchanged", "Audited Conclude"},

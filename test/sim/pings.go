@@ -27,8 +27,11 @@ type pings struct {
 	proxyARP bool
 	// limitsARP means that some brief pings on the LAN exceed the limit on ARP requests.
 	limitsARP bool
-	probes    uint64       // the number of calls of Probe
-	answered  []netip.Addr // the addresses for which a device has answered a probe other than a brief ping
+	// squattersDoze means that the squatters miss half of the probes.
+	squattersDoze bool
+
+	probes   uint64       // the number of calls of Probe
+	answered []netip.Addr // the addresses for which a device has answered a probe other than a brief ping
 	// seen holds when a node's process has last seen the card of a squatter.
 	seen map[sighting]time.Duration
 }
@@ -110,7 +113,7 @@ func (c *cluster) answerTo(t dhcp4.Probe, chance *rand.Rand) dhcp4.ProbeAnswer {
 
 // userOf returns the card of a device that uses a, and is awake.
 func (c *cluster) userOf(a netip.Addr, chance *rand.Rand) (card string, found bool) {
-	if c.squatted(a) {
+	if c.squatted(a) && (!c.squattersDoze || chance.IntN(2) == 0) {
 		return squatterCard, true
 	}
 	for _, d := range c.devices {

@@ -42,6 +42,9 @@ func TestWorlds_PlayEveryCommandAndSetting(t *testing.T) {
 			o.Aim = "copies"
 			o.Pool = 4
 		}
+		if worlds%25 == 7 { // In other worlds, the log rarely offers an address that is in use.
+			o = Options{Seed: o.Seed, Aim: "squatters", committed: played.command}
+		}
 		if v := play(o, false); len(v.Failures) > 0 {
 			t.Errorf("world %d of the sample: %s", o.Seed, v.Failures[0])
 		}
