@@ -181,8 +181,9 @@ which clients would get another address, other settings or no address, and why.`
 			if err != nil {
 				return err
 			}
-			d, err := configchange.Diff(inv, c,
-				&adminv1.DiffConfigRequest{Source: source, Name: sourceName(args[0]), Rehearse: true})
+			d, err := configchange.Diff(inv, c, &adminv1.DiffConfigRequest{
+				Source: source, Name: sourceName(args[0]), Rehearse: true, Interactive: inv.Interactive,
+			})
 			if err != nil {
 				return err
 			}
@@ -219,7 +220,9 @@ file is refused, or if it would undo a change that makes a script fail (see abov
 
 To find changes by others, dhcpctl compares the file with the revision that config show
 has named in the file's first line. Without that line, dhcpctl uses the revision given
-with --expect-revision, or else the last file that your account has applied.`,
+with --expect-revision, or else the last file that your account has applied. An account
+has one last file for terminals and one for scripts, so a script does not undo a file
+that somebody has applied at a terminal.`,
 		Example: `  dhcpctl config apply dhcp.yaml --comment 'pool for floor 3'
   dhcpctl config apply dhcp.yaml --dry-run`,
 		Args: cli.Exactly("FILE"),

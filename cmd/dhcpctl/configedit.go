@@ -150,6 +150,7 @@ func (j *editJob) apply(c *cobra.Command, source string) error {
 		adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
 			Source: source, Name: j.file, Comment: j.comment, ExpectedRevision: &d.Revision,
 			ValidateOnly: j.inv.DryRun,
+			Interactive:  j.inv.Interactive,
 			Overwrite:    true, // preview has already asked for confirmation.
 		})
 	if status.Code(err) == codes.FailedPrecondition {

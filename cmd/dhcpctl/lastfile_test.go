@@ -3,10 +3,14 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"port67/cmd/dhcpctl/invocation"
+	"port67/internal/feature"
 	"port67/server/admin/admintest"
 	"port67/storage"
 )
@@ -67,4 +71,80 @@ func TestConfigApply_JobBesideACommandOfItsAccount(t *testing.T) {
 	r.says(1, apply, `10.75.0.0/24: removed \(undoes revision \d+ by .*add --yes`)
 	r.says(0, "subnet list", "10.75.0.0/24")
 	r.says(0, apply+" --yes", "is active")
+}
+
+// desk is a cluster on which a person and a script run commands with one account.
+type desk struct {
+	t       *testing.T
+	cluster *admintest.Cluster
+	socket  string
+}
+
+func newDesk(t *testing.T, level uint32) desk {
+	d := desk{t, admintest.SampleAt(t, level), filepath.Join(t.TempDir(), "s")}
+	stop, err := serve(d.socket, d.cluster)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(stop)
+	return d
+}
+
+// runs runs a command at the terminal of a person, or in a script if person is nil.
+func (d desk) runs(person *typist, code int, command, pattern string) {
+	d.t.Helper()
+	var out bytes.Buffer
+	env := map[string]string{"DHCPCTL_SOCKET": d.socket}
+	terminal := invocation.Terminal{Out: &out, Err: &out, Getenv: func(k string) string { return env[k] }}
+	if person != nil {
+		terminal.In = person
+		terminal.Interactive = true
+	}
+	if got := run(strings.Fields(withCards(command)), terminal); got != code {
+		d.t.Fatalf("%s: exit code %d, want %d: %s", command, got, code, &out)
+	}
+	wantMatch(d.t, command, out.String(), "(?s)"+pattern)
+}
+
+// withSubnets returns the sample configuration with the subnets 10.N.0.0/24.
+func withSubnets(subnets ...int) string {
+	text := admintest.Source
+	for _, n := range subnets {
+		text += fmt.Sprintf("  - prefix: 10.%d.0.0/24\n", n)
+	}
+	return text
+}
+
+// applying returns the command that applies the result of withSubnets.
+func (d desk) applying(subnets ...int) string {
+	return "config apply " + fileWith(d.t, []byte(withSubnets(subnets...)))
+}
+
+// A person without answers refuses every question.
+func TestConfigApply_JobBesideAPersonsFile(t *testing.T) {
+	for _, level := range []uint32{feature.LastFiles, storage.Level} {
+		d := newDesk(t, level)
+		d.runs(nil, 0, d.applying(81), "is active")
+		d.runs(&typist{}, 0, d.applying(81, 82, 83), "is active")
+		d.runs(nil, 1, d.applying(81), `10.82.0.0/24: removed \(undoes revision \d+ by .*add --yes`)
+		for n := range 40 { // The history drops both files.
+			admintest.ApplyAsColleague(t, d.cluster, fmt.Sprintln(withSubnets(81, 82, 83)+"#", n))
+		}
+		d.runs(&typist{}, 0, d.applying(81, 82), "is active")
+		d.runs(nil, 1, d.applying(81), "10.82.0.0/24: removed")
+		d.runs(nil, 0, d.applying(81, 82, 84), "is active")
+		d.runs(&typist{answers: []string{"n"}}, 1, d.applying(81, 82), "10.84.0.0/24: removed.*would be undone")
+		d.runs(nil, 0, d.applying(81), "is active")
+	}
+}
+
+func TestConfigApply_FirstJobAfterAPersonsFile(t *testing.T) {
+	d := newDesk(t, storage.Level)
+	d.runs(&typist{}, 0, d.applying(81), "is active")
+	d.runs(nil, 0, "subnet add 10.82.0.0/24", "is active")
+	d.runs(nil, 1, d.applying(81), "10.82.0.0/24: removed")
+	d.runs(&typist{}, 0, d.applying(81, 82), "")
+	d.runs(nil, 0, d.applying(81, 82), "unchanged")
+	d.runs(&typist{}, 0, d.applying(81, 82, 83), "is active")
+	d.runs(nil, 1, d.applying(81, 82), "10.83.0.0/24: removed")
 }

@@ -84,7 +84,8 @@ func ApplyAs(inv *invocation.Invocation, c *cobra.Command, e *Flags, name, sourc
 		return invocation.CallWithin(inv, c, Timeout(source), adminv1.NewConfigServiceClient,
 			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
 				Source: source, Name: name, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
-				Overwrite: true, // Replace has already asked for confirmation.
+				Interactive: inv.Interactive,
+				Overwrite:   true, // Replace has already asked for confirmation.
 			})
 	}, result)
 }
@@ -108,6 +109,7 @@ func Replace(inv *invocation.Invocation, c *cobra.Command, e *Flags, diff *admin
 	change func(expected *uint64, dry bool) (Response, error), what string,
 ) error {
 	diff.Rehearse = true
+	diff.Interactive = inv.Interactive
 	d, err := Diff(inv, c, diff)
 	if err != nil {
 		return err

@@ -66,6 +66,7 @@ func importEarlyLeases(inv *invocation.Invocation, c *cobra.Command, k *importJo
 			Name:             k.revisionName(),
 			Comment:          "the new subnets are closed until their leases are imported",
 			ExpectedRevision: &revision,
+			Interactive:      inv.Interactive,
 			Overwrite:        true, // The user has agreed to the same changes.
 		})
 	if err != nil {

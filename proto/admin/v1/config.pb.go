@@ -913,7 +913,9 @@ type DiffConfigRequest struct {
 	Rehearse bool `protobuf:"varint,6,opt,name=rehearse,proto3" json:"rehearse,omitempty"`
 	// changes_only omits the forecast, which takes up to two seconds for 50,000 clients. The response then
 	// lacks the stranded leases, the rehearsal, and the warnings that depend on the messages of clients.
-	ChangesOnly   bool `protobuf:"varint,7,opt,name=changes_only,json=changesOnly,proto3" json:"changes_only,omitempty"`
+	ChangesOnly bool `protobuf:"varint,7,opt,name=changes_only,json=changesOnly,proto3" json:"changes_only,omitempty"`
+	// interactive has the same meaning as in ApplyConfigRequest.
+	Interactive   bool `protobuf:"varint,8,opt,name=interactive,proto3" json:"interactive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -993,6 +995,13 @@ func (x *DiffConfigRequest) GetRehearse() bool {
 func (x *DiffConfigRequest) GetChangesOnly() bool {
 	if x != nil {
 		return x.ChangesOnly
+	}
+	return false
+}
+
+func (x *DiffConfigRequest) GetInteractive() bool {
+	if x != nil {
+		return x.Interactive
 	}
 	return false
 }
@@ -1128,7 +1137,10 @@ type ApplyConfigRequest struct {
 	// overwrite allows undoing changes that other users have made since the revision on which source is based.
 	Overwrite bool `protobuf:"varint,6,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
 	// protect also refuses to undo changes of unknown origin, and to disable reservations outside the file.
-	Protect       bool `protobuf:"varint,7,opt,name=protect,proto3" json:"protect,omitempty"`
+	Protect bool `protobuf:"varint,7,opt,name=protect,proto3" json:"protect,omitempty"`
+	// interactive says that a person sends the text, not a script. An account has one last file for each of the
+	// two, so a person's file counts as a change that the next file of a script must not undo.
+	Interactive   bool `protobuf:"varint,8,opt,name=interactive,proto3" json:"interactive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1208,6 +1220,13 @@ func (x *ApplyConfigRequest) GetOverwrite() bool {
 func (x *ApplyConfigRequest) GetProtect() bool {
 	if x != nil {
 		return x.Protect
+	}
+	return false
+}
+
+func (x *ApplyConfigRequest) GetInteractive() bool {
+	if x != nil {
+		return x.Interactive
 	}
 	return false
 }
@@ -1480,7 +1499,7 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\achanges\x18\x04 \x01(\bR\achanges\"x\n" +
 	"\x15ListRevisionsResponse\x127\n" +
 	"\trevisions\x18\x01 \x03(\v2\x19.port67.admin.v1.RevisionR\trevisions\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x89\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xab\x02\n" +
 	"\x11DiffConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -1488,7 +1507,8 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x11expected_revision\x18\x04 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12+\n" +
 	"\x11rollback_revision\x18\x05 \x01(\x04R\x10rollbackRevision\x12\x1a\n" +
 	"\brehearse\x18\x06 \x01(\bR\brehearse\x12!\n" +
-	"\fchanges_only\x18\a \x01(\bR\vchangesOnlyB\x14\n" +
+	"\fchanges_only\x18\a \x01(\bR\vchangesOnly\x12 \n" +
+	"\vinteractive\x18\b \x01(\bR\vinteractiveB\x14\n" +
 	"\x12_expected_revision\"\x9f\x03\n" +
 	"\x12DiffConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x121\n" +
@@ -1499,7 +1519,7 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\rbase_revision\x18\x06 \x01(\x04R\fbaseRevision\x12\x1a\n" +
 	"\bwarnings\x18\x0f \x03(\tR\bwarnings\x128\n" +
 	"\trehearsal\x18\x10 \x01(\v2\x1a.port67.admin.v1.RehearsalR\trehearsal\x12\x1c\n" +
-	"\tconflicts\x18\x11 \x03(\tR\tconflicts\"\xff\x01\n" +
+	"\tconflicts\x18\x11 \x03(\tR\tconflicts\"\xa1\x02\n" +
 	"\x12ApplyConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x120\n" +
@@ -1507,7 +1527,8 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\acomment\x18\x04 \x01(\tR\acomment\x12#\n" +
 	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\x12\x1c\n" +
 	"\toverwrite\x18\x06 \x01(\bR\toverwrite\x12\x18\n" +
-	"\aprotect\x18\a \x01(\bR\aprotectB\x14\n" +
+	"\aprotect\x18\a \x01(\bR\aprotect\x12 \n" +
+	"\vinteractive\x18\b \x01(\bR\vinteractiveB\x14\n" +
 	"\x12_expected_revision\"O\n" +
 	"\x13ApplyConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1c\n" +

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -62,7 +63,7 @@ type Next struct {
 	Config *config.Config
 	Source string
 	origin *configfile.Origin // the base revision named in the text; nil if it names none
-	isFile bool               // the text is stored with storage.FileMark
+	isFile bool               // the text becomes the caller's last file
 
 	restores   uint64   // the revision of a rollback, otherwise 0
 	keptBlocks []string // the classes that withKept has inserted
@@ -102,20 +103,25 @@ func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, v
 		if sameText || validateOnly {
 			unchanged, err = equalConfig(now.Config, next.Config)
 			if err == nil && unchanged && next.isFile && !validateOnly {
-				err = noteFile(ctx, b, &now)
+				err = noteCurrentFile(ctx, b, &now)
 			}
 			if err != nil || unchanged && sameText {
 				return now.Revision, unchanged, err
 			}
 		}
+		// The mark would make the file of a person the last file of the account's scripts.
+		byPerson := next.isFile && isInteractive(ctx) && now.level >= feature.LastFiles
 		r, err := submit(ctx, b, &now, &next, storage.SetConfig{
-			Expected: now.Revision, Config: next.Config, Source: next.stored(fileBlocks),
+			Expected: now.Revision, Config: next.Config, Source: next.stored(next.isFile && !byPerson, fileBlocks),
 			Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
 		}, validateOnly)
 		if err == nil && validateOnly {
 			return now.Revision, unchanged, nil
 		}
 		if err == nil {
+			if byPerson {
+				_ = noteFile(ctx, b, r.Revision) // After a failure, the next file is compared with an older one.
+			}
 			return r.Revision, false, nil
 		}
 		if r.Refusal != storage.WrongRevision || expected != nil || try == editTries {
@@ -177,7 +183,7 @@ func Current(ctx context.Context, b api.Backend, stale bool) (State, error) {
 			p.Config = p.Compiled.Config
 		}
 		p.History = v.History()
-		p.lastFile, _ = v.LastFile(api.AuthorOf(ctx))
+		p.lastFile = lastFileOf(ctx, v)
 		p.droppedFiles = v.DroppedFiles()
 		p.marksSince = v.Calendar().Began()
 	})
@@ -320,6 +326,7 @@ func (s *Service) ListRevisions(ctx context.Context, req *adminv1.ListRevisionsR
 // ApplyConfig applies a configuration text.
 func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigRequest,
 ) (*adminv1.ApplyConfigResponse, error) {
+	ctx = withInteractive(ctx, req.GetInteractive())
 	var next Next
 	var err error
 	if last := s.compared.Swap(nil); last != nil && last.text == req.GetSource() {
@@ -395,6 +402,7 @@ func (s *Service) RollbackConfig(ctx context.Context, req *adminv1.RollbackConfi
 		return nil, err
 	}
 	next.isFile = now.restoresOwnFile(api.AuthorOf(ctx), req.GetRevision())
+	ctx = withInteractive(ctx, strings.HasSuffix(now.lastFile.Author, personMark)) // The file keeps its owner.
 	comment := cmp.Or(req.GetComment(), "rollback to "+name)
 	revision, unchanged, err := Set(ctx, s.Backend, req.ExpectedRevision, comment, req.GetValidateOnly(),
 		func(now *State) (Next, error) {
@@ -418,6 +426,7 @@ func (s *Service) RollbackConfig(ctx context.Context, req *adminv1.RollbackConfi
 // DiffConfig returns the changes that a configuration text or a rollback would make.
 func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest,
 ) (*adminv1.DiffConfigResponse, error) {
+	ctx = withInteractive(ctx, req.GetInteractive())
 	now, err := Current(ctx, s.Backend, req.GetStale())
 	if err != nil {
 		return nil, err

@@ -30,6 +30,10 @@
 // often applies what a colleague has applied before, and may revert it later. Lower levels cannot record such
 // a file, so their history proves nothing.
 //
+// An account has one last file for its scripts, and one for its people. The file of a person is stored like
+// an edit, and is then noted under a second name. So the state machine does not know the difference, and no
+// feature level is needed.
+//
 // # Blocked devices and added reservations
 //
 // The node inserts the class of a blocked device into each text whose author has not seen the block. A file

@@ -15,15 +15,49 @@ import (
 // This file finds the changes that a file certainly undoes
 // (design/configuration.md#concurrent-edits).
 
-// noteFile records that the caller has applied a file with the current text. It proposes nothing if the
-// cluster knows that already. The audit trail gets no record, because the configuration does not change.
-func noteFile(ctx context.Context, b api.Backend, now *State) error {
-	if now.level < feature.LastFiles || now.isAtLastFile() {
+// personMark follows the name of an account in the name under which the state keeps the last file of the
+// account's people. The last file of its scripts has the plain name.
+const personMark = "\x00person"
+
+type interactiveKey struct{}
+
+// withInteractive returns a context that says whether a person sends the text.
+func withInteractive(ctx context.Context, interactive bool) context.Context {
+	return context.WithValue(ctx, interactiveKey{}, interactive)
+}
+
+func isInteractive(ctx context.Context) bool { return ctx.Value(interactiveKey{}) == true }
+
+// filerOf returns the name under which the state keeps the caller's last file.
+func filerOf(ctx context.Context) string {
+	if isInteractive(ctx) {
+		return api.AuthorOf(ctx) + personMark
+	}
+	return api.AuthorOf(ctx)
+}
+
+// lastFileOf returns the caller's last file, or else the other last file of its account.
+func lastFileOf(ctx context.Context, v storage.View) storage.LastFile {
+	own, _ := v.LastFile(filerOf(ctx))
+	other, _ := v.LastFile(filerOf(withInteractive(ctx, !isInteractive(ctx))))
+	return cmp.Or(own, other)
+}
+
+// noteCurrentFile records that the caller has applied a file with the current text. It proposes nothing if
+// the cluster knows that already.
+func noteCurrentFile(ctx context.Context, b api.Backend, now *State) error {
+	if now.level < feature.LastFiles || now.lastFile.Author == filerOf(ctx) && now.isAtLastFile() {
 		return nil
 	}
+	return noteFile(ctx, b, now.Revision)
+}
+
+// noteFile records a revision as the caller's last file. The audit trail gets no record, because the
+// configuration does not change.
+func noteFile(ctx context.Context, b api.Backend, revision uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
-	r, err := b.Cluster.Cluster.Propose(ctx, storage.NoteFile{Author: api.AuthorOf(ctx), Revision: now.Revision})
+	r, err := b.Cluster.Cluster.Propose(ctx, storage.NoteFile{Author: filerOf(ctx), Revision: revision})
 	if err == nil && r.Refusal != storage.Granted {
 		return api.ErrRefusal(api.SubjectConfig, r)
 	}

@@ -29,10 +29,11 @@ type base struct {
 	unnamed  bool           // the caller named no revision, so the text may be based on a later one, too
 }
 
-// stored returns the text of n for the history. fileBlocks are its blocks that belong to files.
-func (n *Next) stored(fileBlocks []string) string {
+// stored returns the text of n for the history, with storage.FileMark if marked is true. fileBlocks are its
+// blocks that belong to files.
+func (n *Next) stored(marked bool, fileBlocks []string) string {
 	marks := ""
-	if n.isFile {
+	if marked {
 		marks = storage.FileMark
 	}
 	if len(blockNames(n.Config)) > 0 {

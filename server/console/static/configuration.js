@@ -173,7 +173,7 @@ const check = (sheet, answer) =>
     const mayChange = may("ROLE_EDITOR", true);
     const { base, chosen } = sheet.text();
     /** @type {import("./rebase.js").Request} */
-    const request = { source: sheet.editor.text(), name: fileName };
+    const request = { source: sheet.editor.text(), name: fileName, interactive: true };
     fill(answer);
     sheet.editor.mark([]);
     const diff = await compared(request).catch((e) => complain(answer, e, sheet.editor));

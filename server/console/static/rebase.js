@@ -6,7 +6,8 @@ import { merge } from "./merge.js";
 /** @typedef {import("./preview.js").Change} Change */
 /** @typedef {import("./preview.js").Diff} Diff */
 /**
- * @typedef {{source?: string, name?: string, expected_revision?: string, rollback_revision?: string}} Request
+ * @typedef {{source?: string, name?: string, expected_revision?: string, rollback_revision?: string,
+ *   interactive?: boolean}} Request
  *   A DiffConfigRequest of the API.
  */
 
