@@ -12,7 +12,7 @@ import (
 	"port67/storage/reservation"
 )
 
-// OldLabelsRemedy says how to release the boot scripts that a restore has withheld.
+// OldLabelsRemedy says how to release the boot scripts and options that a restore has withheld.
 const OldLabelsRemedy = "remove the labels that were removed after the backup, then run dhcpctl cluster " +
 	"recovery confirm --labels"
 

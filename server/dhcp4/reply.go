@@ -90,6 +90,8 @@ type grant struct {
 	subnet *config.CompiledSubnet
 	// reservation is the client's reservation on its link, or nil.
 	reservation *config.CompiledReservation
+	// unwithheld holds the settings with those that a restore withholds, or is nil if it withholds none.
+	unwithheld *config.Effective
 	// told is the lease time; 0 in the answer to INFORM.
 	told lease.Seconds
 	now  lease.Instant // as in Decision, but no earlier than the committed result

@@ -31,6 +31,9 @@ func (s *Sender) fill(g *grant, a netip.Addr) {
 	g.Effective = s.Config.Fill(g.Effective, s.Classes, m, false)
 	if s.oldLabels {
 		pool, _ := g.subnet.PoolOf(a)
-		g.Effective, _ = s.Config.WithoutLabelled(g.Effective, g.subnet, pool, s.Classes, m, false)
+		if rest, removed := s.Config.WithoutLabelled(g.Effective, g.subnet, pool, s.Classes, m, false); removed {
+			g.unwithheld = g.Effective
+			g.Effective = rest
+		}
 	}
 }

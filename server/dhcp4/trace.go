@@ -45,6 +45,8 @@ type Trace struct {
 	// settings.
 	Effective *config.Effective
 	Granted   Granted
+	// Unwithheld is Effective with the settings that a restore withholds. It is nil if none is withheld.
+	Unwithheld *config.Effective
 }
 
 // Granted identifies the parts of the configuration that the settings of a reply come from.
@@ -142,6 +144,7 @@ func (t *Trace) decided(c *chooser, d *Decision) {
 func (t *Trace) granted(g *grant, pool *config.CompiledPool) {
 	if t != nil {
 		t.Effective = g.Effective
+		t.Unwithheld = g.unwithheld
 		t.Granted = Granted{Subnet: g.subnet, Pool: pool, Reservation: g.reservation, AckedTime: g.told}
 	}
 }

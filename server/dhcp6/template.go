@@ -30,19 +30,27 @@ func (s *Sender) Machine(m *Message) *config.Machine {
 // filled returns e with its templates filled in for the client that gets the reply m, and without what a
 // restore withholds.
 func (s *Sender) filled(e *config.Effective, m *Message) *config.Effective {
-	if !e.NeedsMachine() && !s.oldLabels {
-		return e
-	}
-	machine := s.Machine(m)
-	e = s.Config.Fill(e, s.Classes, machine, true)
-	if s.oldLabels {
-		sub, pool := s.placeOf(machine.Address)
-		e, _ = s.Config.WithoutLabelled(e, sub, pool, s.Classes, machine, true)
-	}
+	e, _ = s.fill(e, m)
 	return e
 }
 
-// Skipped returns the templates that are missing from the reply m, because a placeholder has no value.
-func (s *Sender) Skipped(m *Message) []config.SkippedTemplate {
-	return s.filled(s.settings(s.Machine(m).Address), m).Skipped
+// fill is filled, and also reports whether a restore withholds an option.
+func (s *Sender) fill(e *config.Effective, m *Message) (_ *config.Effective, withholds bool) {
+	if !e.NeedsMachine() && !s.oldLabels {
+		return e, false
+	}
+	machine := s.Machine(m)
+	e = s.Config.Fill(e, s.Classes, machine, true)
+	if !s.oldLabels {
+		return e, false
+	}
+	sub, pool := s.placeOf(machine.Address)
+	return s.Config.WithoutLabelled(e, sub, pool, s.Classes, machine, true)
+}
+
+// Omissions returns the templates that are missing from the reply m because a placeholder has no value, and
+// reports whether a restore withholds an option.
+func (s *Sender) Omissions(m *Message) (skipped []config.SkippedTemplate, withholds bool) {
+	e, withholds := s.fill(s.settings(s.Machine(m).Address), m)
+	return e.Skipped, withholds
 }

@@ -27,7 +27,7 @@ func (x *Explanation) bootFields() (out []Line) {
 	if m.File != "" {
 		out = append(out, Line{"file", m.File + " (" + x.fileFrom(levels) + ")"})
 	}
-	return append(out, skippedLines(e.Skipped)...)
+	return append(out, omissionLines(e.Skipped, x.Trace.Unwithheld != nil)...)
 }
 
 // fileFrom returns the origin of the field file. The sources are in the order in which dhcp4 prefers them.

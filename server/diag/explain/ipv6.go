@@ -108,7 +108,7 @@ func (x *OfIPv6) Lines() []Line {
 		add(iaWord(ia.Kind, ia.IAID), strings.Join(parts, "; "))
 	}
 	if x.Reply.Type != 0 {
-		out = append(out, skippedLines(x.Decision.Skipped(&x.Reply))...)
+		out = append(out, omissionLines(x.Decision.Omissions(&x.Reply))...)
 	}
 	return out
 }

@@ -239,6 +239,8 @@ func (x *Explanation) whyNot(levels []config.Level, code uint8, set bool) string
 	switch {
 	case config.RefusedOption(code) != "":
 		return "the server decides whether to send this option; it cannot be configured"
+	case x.withholds(code):
+		return "asked for, but withheld after a restore"
 	case !set && slices.ContainsFunc(x.Trace.Effective.Skipped,
 		func(s config.SkippedTemplate) bool { return s.Code == uint16(code) }):
 		return "asked for, but its template is skipped"
