@@ -129,3 +129,41 @@ boot-scripts:
 		}
 	}
 }
+
+func TestSecretURLs_InTheCommentOfARevision(t *testing.T) {
+	a := newAccountSite(t)
+	const comment = "moved to https://bot:hush@example.org:8443/hush."
+	root := admintest.Connect(t, a.cluster)
+	_, before := admintest.WatchEvents(t, root, &adminv1.WatchEventsRequest{})
+	_, err := adminv1.NewConfigServiceClient(root).ApplyConfig(admintest.Deadline(t), &adminv1.ApplyConfigRequest{
+		Source: "subnets: [{prefix: 10.67.0.0/16}]", Comment: comment, Overwrite: true,
+	})
+	a.must(err)
+	_, err = adminv1.NewReservationServiceClient(root).CreateReservation(admintest.Deadline(t),
+		&adminv1.CreateReservationRequest{Comment: comment, Reservation: &adminv1.Reservation{
+			Subnet: "10.67.0.0/16", Address: "10.67.9.9", Hardware: []string{"02:67:00:00:09:08"},
+		}})
+	a.must(err)
+	for role, whole := range map[adminv1.Role]string{
+		adminv1.Role_ROLE_OPERATOR: "",
+		adminv1.Role_ROLE_EDITOR:   "old text, history, event",
+	} {
+		c := a.token(role.String(), role)
+		answers := c.reads(a)
+		stream, err := adminv1.NewEventServiceClient(c.conn).WatchEvents(c.ctx(), &adminv1.WatchEventsRequest{
+			After: before, Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_CONFIG},
+		})
+		a.must(err)
+		for !strings.Contains(answers["event"], "moved") {
+			event, err := stream.Recv()
+			a.must(err)
+			answers["event"] = fmt.Sprint(event)
+		}
+		for _, name := range []string{"text", "old text", "history", "audit", "event"} {
+			got, want := answers[name], strings.Contains(whole, name)
+			if strings.Contains(got, "hush") != want || !strings.Contains(got, "example.org:8443/") {
+				t.Errorf("%v, %s: got %s, want the host, and the path: %t", role, name, got, want)
+			}
+		}
+	}
+}

@@ -10,8 +10,11 @@ import (
 // urlInText matches a URL up to the next space, without the punctuation that follows it.
 var urlInText = regexp.MustCompile(`://\S*[^\s"'),.;>\]}]`)
 
-// HideURLsInComments leaves only the scheme, the host and the port of each URL in the comments of a text. If
-// it cannot tell the values from the comments, it takes every # for the start of a comment.
+// HideURLsInProse leaves only the scheme, the host and the port of each URL in a free text.
+func HideURLsInProse(text string) string { return urlInText.ReplaceAllStringFunc(text, hostOnly) }
+
+// HideURLsInComments is HideURLsInProse for the comments of a configuration. If it cannot tell the values
+// from the comments, it takes every # for the start of a comment.
 func HideURLsInComments(text string) string {
 	e := newEditor(text)
 	var out strings.Builder
@@ -47,7 +50,7 @@ func hideAfterMarks(out *strings.Builder, text string) {
 	for line := range strings.Lines(text) {
 		before, _, _ := strings.Cut(line, "#")
 		out.WriteString(before)
-		out.WriteString(urlInText.ReplaceAllStringFunc(line[len(before):], hostOnly))
+		out.WriteString(HideURLsInProse(line[len(before):]))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/config"
+	"port67/storage/configfile"
 )
 
 // topLevel is the object that has the settings outside any subnet, class or other element.
@@ -24,7 +25,8 @@ func addConfig(d *access.Diff, old *config.Config, c *storage.SetConfig) {
 		return
 	}
 	if c.Comment != "" { // The history loses the comment with the revision.
-		add(d, Revision(c.Expected+1), nil, []value{{name: "comment", text: c.Comment}})
+		comment := configfile.HideURLsInProse(c.Comment) // Viewers may read the audit trail.
+		add(d, Revision(c.Expected+1), nil, []value{{name: "comment", text: comment}})
 	}
 	objects := configObjects(old, c.Config)
 	byKind(objects)

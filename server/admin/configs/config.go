@@ -270,7 +270,7 @@ func (s *Service) GetConfig(ctx context.Context, req *adminv1.GetConfigRequest,
 	if err := memlimit.Reserve(ctx, "the text", int64(len(found.Source))*responseCopies); err != nil {
 		return nil, err
 	}
-	r := revisionOf(&found)
+	r := revisionOf(ctx, &found)
 	of := configfile.Origin{Revision: found.Revision, Wall: found.Wall}
 	text, err := TextFor(ctx, sourceOf(&found))
 	if err != nil {
@@ -286,10 +286,10 @@ func errNoRevision(revision uint64) error {
 		"no longer kept: see the list of revisions")
 }
 
-// revisionOf converts a revision for the API, without its text.
-func revisionOf(h *storage.Revision) *adminv1.Revision {
+// revisionOf converts a revision for the caller, without its text.
+func revisionOf(ctx context.Context, h *storage.Revision) *adminv1.Revision {
 	return &adminv1.Revision{
-		Revision: h.Revision, Author: h.Author, Comment: h.Comment,
+		Revision: h.Revision, Author: h.Author, Comment: CommentFor(ctx, h.Comment),
 		CreateTime: timestamppb.New(time.Unix(h.Wall, 0)),
 	}
 }
@@ -302,7 +302,7 @@ func (s *Service) ListRevisions(ctx context.Context, req *adminv1.ListRevisionsR
 	err := s.Read(ctx, req.GetStale(), func(v storage.View) {
 		history = v.History()
 		for i := len(history) - 1; i >= 0; i-- {
-			all = append(all, revisionOf(&history[i]))
+			all = append(all, revisionOf(ctx, &history[i]))
 		}
 	})
 	if err != nil {

@@ -9,7 +9,8 @@
 // configuration contains it only for callers who may apply configurations. The node replaces the value in the
 // text instead of encoding the configuration again, so that comments stay. Audit records of release 1.1.0
 // keep their URLs, because their hashes cover them. Every URL in a comment is hidden too, because the comment
-// may be a receiver that was switched off.
+// may be a receiver that was switched off. The same holds for the comment of a revision. The audit trail
+// stores that comment with hidden URLs, because viewers may read and verify the trail.
 //
 // # The base of a text
 //

@@ -32,6 +32,14 @@ func TextFor(ctx context.Context, text string) (string, error) {
 	return configfile.HideURLsInComments(hidden), nil
 }
 
+// CommentFor returns the comment of a revision as the caller may read it.
+func CommentFor(ctx context.Context, comment string) string {
+	if api.EditsConfig(ctx) {
+		return comment
+	}
+	return configfile.HideURLsInProse(comment)
+}
+
 // DraftFor is TextFor for an edit of the current text. The result begins with the heading of the current
 // revision, because ApplyConfig would otherwise take it for the caller's file, and keep the lifted block.
 func DraftFor(ctx context.Context, now *State, text string) (string, error) {

@@ -271,7 +271,7 @@ func (f *subscriber) sendExpired() error {
 	for l := range f.lapsed(ctx, &f.filter, f.at.expired, now) {
 		entry := f.expired(&l)
 		if f.fits(&entry) {
-			if err := f.send(f.describe(&entry)); err != nil {
+			if err := f.sendEntry(entry); err != nil {
 				return err
 			}
 			told = true

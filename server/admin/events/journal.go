@@ -3,6 +3,7 @@ package events
 import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
+	"port67/server/admin/configs"
 	"port67/server/admin/leases"
 	"port67/server/diag/lastseen"
 	"port67/storage/history"
@@ -77,11 +78,17 @@ func (f *subscriber) newestPast() (newest []history.Entry, err error) {
 func (f *subscriber) sendEntries(list []history.Entry) error {
 	for i := range list {
 		f.at.Position = list[i].Position
-		if err := f.send(f.describe(&list[i])); err != nil {
+		if err := f.sendEntry(list[i]); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// sendEntry sends an event as the caller may read it.
+func (f *subscriber) sendEntry(e history.Entry) error {
+	e.Comment = configs.CommentFor(f.stream.Context(), e.Comment)
+	return f.send(f.describe(&e))
 }
 
 // appendWanted appends the events of list that the caller's filters select.

@@ -14,6 +14,7 @@ import (
 	"port67/server/admin/configs"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/configfile"
 	"port67/storage/reservation"
 )
 
@@ -150,10 +151,10 @@ func (s *Service) repeatRevision(ctx context.Context, now *configs.State, commen
 // truncates long texts, and the comment is stored nowhere else.
 const commentedLen = 120
 
-// withComment appends the caller's comment to the subject of an audit record.
+// withComment appends the caller's comment to the subject of an audit record, which viewers may read.
 func withComment(subject, comment string) string {
 	if comment == "" {
 		return subject
 	}
-	return humanize.Abbreviate(subject, commentedLen) + " (" + comment + ")"
+	return humanize.Abbreviate(subject, commentedLen) + " (" + configfile.HideURLsInProse(comment) + ")"
 }
