@@ -78,24 +78,13 @@ func (v View) SharersOfCard(a netip.Addr) (others []lease.Lease) {
 	if !ok {
 		return nil
 	}
-	for _, l := range v.s.leases.ByHardware(own.Hardware(), own.Client.Kind()) {
-		if runs(&l) && sub.Link.Contains(l.Addr) && deviceOnCard(&l) != deviceOnCard(&own) {
+	card := own.Hardware()
+	for _, l := range v.s.leases.ByHardware(card, own.Client.Kind()) {
+		if runs(&l) && sub.Link.Contains(l.Addr) && lease.OtherDevices(card, l.Client, own.Client) {
 			others = append(others, l)
 		}
 	}
 	return others
-}
-
-// deviceOnCard returns what tells the holder of l from other devices with its card. It is empty for the owner
-// of the card, whose identifier, if it sends one, repeats the hardware address.
-func deviceOnCard(l *lease.Lease) string {
-	switch {
-	case l.Client.IsIA():
-		return l.Client.DUID()
-	case l.Client.IsHardware(), l.Client == lease.ClientIDKey(append([]byte{l.HType}, l.CHAddr...)):
-		return ""
-	}
-	return string(l.Client)
 }
 
 // runningCard returns the machine whose address the sender of c has probably found in use: the latest machine

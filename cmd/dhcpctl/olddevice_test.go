@@ -38,9 +38,7 @@ func (r rack) says(code int, command, pattern string) {
 
 func (r rack) binds(card uint8, address string) {
 	r.t.Helper()
-	if got := r.c.Apply(admintest.Bind(admintest.Client(card, ""), "10.72.0.0/24", address))[0]; got.Refusal != storage.Granted {
-		r.t.Fatalf("card %x does not get %s: %s", card, address, got.Detail)
-	}
+	r.bindsAs(admintest.Client(card, ""), address)
 }
 
 func (r rack) revision() (number string) {

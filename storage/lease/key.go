@@ -139,6 +139,21 @@ func (k Key) On(htype uint8, addr []byte) Key {
 // IsHardware reports whether k is a hardware address, which means that its client sent no identifier.
 func (k Key) IsHardware() bool { return len(k) > 1 && k[0] == kindHardware }
 
+// OtherDevices reports whether the clients a and b are different devices, although both show one card. card
+// is a HardwareKey. The owner of a card sends no identifier, or an identifier that repeats the card.
+func OtherDevices(card, a, b Key) bool {
+	device := func(k Key) Key {
+		switch {
+		case k.IsIA():
+			return k.Device()
+		case k.IsHardware(), k == ClientIDKey(card.Identifier()):
+			return ""
+		}
+		return k
+	}
+	return device(a) != device(b)
+}
+
 // Identifier returns the octets after the kind: option 61, or htype and hardware address.
 func (k Key) Identifier() []byte {
 	if k == "" {

@@ -120,7 +120,8 @@ type leaseRow struct {
 	number                   int
 	unit, hardware, clientID string
 	status, last, hostname   string
-	reserved                 bool // both in the row and in the cluster
+	client                   lease.Key // zero if the cell is invalid
+	reserved                 bool      // both in the row and in the cluster
 	firmware                 bool
 	shared                   bool // another running device shows its card
 }
@@ -158,30 +159,32 @@ func (r *Reader) leaseRows() iter.Seq[leaseRow] {
 // sharedCards returns the cards that several running devices show, as behind a wireless bridge. The table may
 // have only one of these devices, and the cluster may have none.
 func (r *Reader) sharedCards() map[leaseHolder]bool {
-	first, shared := map[leaseHolder]string{}, map[leaseHolder]bool{}
+	first, shared := map[leaseHolder]lease.Key{}, map[leaseHolder]bool{}
 	for l := range r.leaseRows() {
 		if !l.isRunning() || l.firmware || l.device == "" {
 			continue
 		}
-		id, known := first[l.leaseHolder]
+		client, known := first[l.leaseHolder]
 		if !known {
-			first[l.leaseHolder] = l.clientID
+			first[l.leaseHolder] = l.client
 		}
-		if known && l.isOtherThan(id) || r.opt.SharesCard != nil && r.opt.SharesCard(l.unit) {
+		if known && l.isOtherThan(client) || r.opt.SharesCard != nil && r.opt.SharesCard(l.unit) {
 			shared[l.leaseHolder] = true
 		}
 	}
 	return shared
 }
 
-// isOtherThan reports whether l belongs to another device than a row with the same card and the identifier
-// id. The owner of a card sends its hardware address as the identifier, or none.
-func (l *leaseRow) isOtherThan(id string) bool {
+// ethernet is the hardware type of the cards in a list of leases.
+const ethernet = 1
+
+// isOtherThan reports whether l belongs to another device than a client that shows the same card or GUID.
+func (l *leaseRow) isOtherThan(client lease.Key) bool {
 	if l.hardware == "" {
-		return lease.OtherPorts(keyOf(id), keyOf(l.clientID))
+		return !client.IsIA() && lease.OtherPorts(client, keyOf(l.clientID))
 	}
-	isOwner := func(id string) bool { return id == "" || id == "01"+strings.ReplaceAll(l.hardware, ":", "") }
-	return id != l.clientID && (!isOwner(id) || !isOwner(l.clientID))
+	card, _ := config.ParseHardware(l.hardware)
+	return lease.OtherDevices(lease.HardwareKey(ethernet, card), client, l.client)
 }
 
 // keyOf returns the Key of a client identifier in a row. A DUID has a prefix, and gives no octets.
@@ -215,6 +218,7 @@ func (r *Reader) leaseIn(s *csvfile.Scanner) leaseRow {
 	}
 	l := leaseRow{number: s.Number, unit: cell("address"), last: cell("last_time"), hostname: cell("hostname")}
 	l.status = strings.TrimPrefix(strings.ToLower(cell("status")), "lease_status_") // The console omits it.
+	l.client, _ = lease.ParseKey(cell("client"))
 	card := cell("hardware_address")
 	l.hardware, l.clientID = reservationapi.IdentifiersOf(cell("client"), card)
 	if _, err := config.ParseHardware(card); err != nil { // The row is refused, unless the cell is empty.

@@ -93,8 +93,11 @@ func (s *Service) sharedCardWarnings(r *config.Reservation) []string {
 	var own lease.Lease
 	s.Cluster.Read(func(v storage.View) { own = running(v, r.Address) })
 	namesCard := slices.ContainsFunc(r.Hardware, func(card []byte) bool { return string(card) == own.CHAddr })
+	if !namesCard {
+		return nil
+	}
 	others := s.SharersOfCard(r.Address)
-	if !namesCard || len(others) == 0 {
+	if len(others) == 0 {
 		return nil
 	}
 	return []string{fmt.Sprintf("this hardware address also has a lease for %s under another client "+
