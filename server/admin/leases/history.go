@@ -81,12 +81,15 @@ func (s *Service) olderHolding(a netip.Addr, at int64) []*adminv1.LeaseHolding {
 	if start.GetSeconds() > at || l.Booked != lease.Never && until.GetSeconds() <= at {
 		return nil
 	}
-	event := &adminv1.LeaseEvent{
-		Time: start, TimeReckoned: true, Kind: adminv1.LeaseEventKind(history.Bound), StartTime: start,
-		Address: lease.FormatUnit(l.Addr, l.Bits), Client: l.Client.Field(), Hostname: l.Hostname,
-		HardwareAddress: config.FormatHardware([]byte(l.CHAddr)), BookedTime: until,
-		Permanent: l.Booked == lease.Never,
-	}
+	event := EventOf(&history.Entry{
+		Clock: l.Start, Wall: start.GetSeconds(), Reckoned: true,
+		Event: history.Event{
+			What: history.Bound, Addr: l.Addr, Bits: l.Bits, Client: l.Client, CHAddr: l.CHAddr,
+			Hostname: l.Hostname, RelayInfo: l.RelayInfo, VendorClass: l.VendorClass,
+			Start: l.Start, Booked: l.Booked,
+		},
+	})
+	event.BookedTime = until // An outage may have prolonged the booking.
 	return []*adminv1.LeaseHolding{{Event: event, Held: true, UntilTime: until}}
 }
 

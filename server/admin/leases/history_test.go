@@ -181,10 +181,15 @@ func TestListLeaseHistory_ALeaseThatIsOlderThanTheJournal(t *testing.T) {
 	client := adminv1.NewLeaseServiceClient(admintest.Connect(t, c))
 	for after, want := range map[time.Duration]int{-time.Minute: 0, time.Minute: 1, 3 * time.Hour: 0} {
 		resp, err := client.ListLeaseHistory(admintest.Deadline(t), &adminv1.ListLeaseHistoryRequest{
-			Address: "10.67.1.5", At: timestamppb.New(c.Wall(now).Add(after)),
+			Address: "10.68.0.11", At: timestamppb.New(c.Wall(now).Add(after)),
 		})
 		if err != nil || len(resp.GetHoldings()) != want {
 			t.Errorf("after %v: got %v, %v; want %d holders", after, resp.GetHoldings(), err, want)
+		}
+		for _, h := range resp.GetHoldings() {
+			if got := h.GetEvent().GetCircuitId(); got != "ge-0/0/1" {
+				t.Errorf("got the circuit %q, want ge-0/0/1", got)
+			}
 		}
 	}
 }
