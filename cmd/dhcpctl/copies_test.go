@@ -4,6 +4,8 @@ package main
 
 import (
 	"testing"
+
+	"port67/storage"
 )
 
 // applyWith returns the command that applies a file which reserves 10.72.0.40 for a card.
@@ -33,6 +35,17 @@ func TestCopiedRecord_EndsWithItsSubnetOnRequest(t *testing.T) {
 	r.says(0, "subnet delete rack --with-reservations --yes",
 		`10.72.0.21 "db".*this command also deletes 2 reservations.* instead of leaving`)
 	r.says(0, "reservation list", "no reservations")
+}
+
+func TestSubnetDelete_ARefusedReservationKeepsTheSubnet(t *testing.T) {
+	d := newDesk(t, storage.Level)
+	d.runs(nil, 0, "subnet add 10.72.0.0/24", "is active")
+	d.runs(nil, 0, "reservation add --address 10.72.0.40 --hardware @40", "added")
+	person := &typist{[]string{"other"}, func() {
+		d.runs(nil, 0, "reservation update 10.72.0.40 --note needed", "updated")
+	}}
+	d.runs(person, 1, "subnet delete 10.72.0.0/24 --with-reservations", "nothing was deleted")
+	d.runs(nil, 0, "subnet list", "10.72.0.0/24")
 }
 
 func TestCopiedRecord_LosesNoDescriptionUnasked(t *testing.T) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -471,8 +472,8 @@ belong to a reservation source. config rollback does not restore them.`,
 	return inv.Asks(c)
 }
 
-// deleteWithRecords applies source, which lacks the subnet. It deletes the subnet's records last, so that a
-// refused configuration loses none.
+// deleteWithRecords applies source, which lacks the subnet. It checks the deletion of the subnet's records
+// first, and deletes them last, so that a refusal of either step changes nothing.
 func deleteWithRecords(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags,
 	subnet, source string,
 ) error {
@@ -499,6 +500,9 @@ func deleteWithRecords(inv *invocation.Invocation, c *cobra.Command, e *configch
 					return nil, err
 				}
 			}
+			if err := sendDeletions(inv, c, changes, true); err != nil {
+				return nil, fmt.Errorf("nothing was deleted: %w", err)
+			}
 			resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
 				adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
 					Source: source, Name: name, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
@@ -507,21 +511,47 @@ func deleteWithRecords(inv *invocation.Invocation, c *cobra.Command, e *configch
 			if err != nil || dry {
 				return resp, err
 			}
-			if err := sendDeletions(inv, c, changes); err != nil {
+			if err := deleteRemaining(inv, c, changes); err != nil {
 				return nil, fmt.Errorf("%s is deleted, but dhcpctl status names reservations that remain: %w", name, err)
 			}
 			return resp, nil
 		}, name+" deleted")
 }
 
-// sendDeletions deletes records.
+// deleteRemaining sends the deletions whose records still exist. A record that has gone since the check would
+// make the node refuse all other deletions.
+func deleteRemaining(inv *invocation.Invocation, c *cobra.Command, deletions []*adminv1.ReservationChange,
+) error {
+	if len(deletions) == 0 {
+		return nil
+	}
+	listed, err := allReservations(inv, c, "", "")
+	if err != nil {
+		return err
+	}
+	exists := make(map[uint64]bool)
+	for _, r := range listed.GetReservations() {
+		exists[r.GetNumber()] = true
+	}
+	deletions = slices.DeleteFunc(deletions, func(d *adminv1.ReservationChange) bool {
+		return !exists[d.GetReservation().GetNumber()]
+	})
+	return sendDeletions(inv, c, deletions, false)
+}
+
+// sendDeletions deletes records. With dry, it only checks the deletions.
 func sendDeletions(inv *invocation.Invocation, c *cobra.Command, deletions []*adminv1.ReservationChange,
+	dry bool,
 ) error {
 	for some := range slices.Chunk(deletions, reservationPage) {
-		_, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.ChangeReservations, &adminv1.ChangeReservationsRequest{Changes: some})
+		resp, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
+			adminv1.ReservationServiceClient.ChangeReservations,
+			&adminv1.ChangeReservationsRequest{Changes: some, ValidateOnly: dry})
 		if err != nil {
 			return err
+		}
+		if problems := resp.GetProblems(); len(problems) > 0 {
+			return errors.New(problems[0].GetText())
 		}
 	}
 	return nil
