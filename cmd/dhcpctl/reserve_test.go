@@ -49,7 +49,10 @@ func TestReservationUpdate_FindsWhatDeviceFinds(t *testing.T) {
 		r.says(0, "device "+name, address)
 		r.says(0, "reservation update "+name+" --note x", "reservation "+address+" .*updated")
 	}
-	r.says(1, "reservation update we --note x", "no device has this name")
+	r.says(1, "reservation update we --note x", `"we" is not a whole name: did you mean @31 \(web.a.example\)`)
+	r.says(1, "reservation update pos --note x", `did you mean @32 \(Till\)`)
+	r.says(0, "reservation update @32 --note z", "reservation 10.72.0.32 .*updated")
+	r.says(1, "reservation update nobody --note x", "no device has this name")
 	r.says(1, "reservation delete pos-7 --yes", `is reserved as "Till"`)
 
 	r.says(0, "reservation add --address 10.72.0.33 --hardware @33 --hostname web.b.example", "added")

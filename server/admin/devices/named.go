@@ -263,6 +263,8 @@ func (s *Service) isSeveral(r *roster, d *summary) (shared bool) {
 
 // fullName returns the name of the device that a search for name finds by its whole name, for example with
 // another spelling or with its domain. Reservations come first. It returns name if the search finds nothing.
+// A device that the search finds otherwise is only named in an error, because an update asks no question, and
+// a part of a name may belong to another device tomorrow.
 func (s *Service) fullName(ctx context.Context, name string) (string, error) {
 	query, err := parseDeviceQuery(name)
 	if err != nil {
@@ -272,7 +274,7 @@ func (s *Service) fullName(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	found, _ := s.match(ctx, &now, query)
+	found, partial := s.match(ctx, &now, query)
 	var names []string
 	for _, p := range found.reservations {
 		names = append(names, search.Fold(p.name()))
@@ -284,6 +286,12 @@ func (s *Service) fullName(ctx context.Context, name string) (string, error) {
 	}
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(n string) bool { return n == "" })
+	if len(names) == 0 && len(found.messages) == 0 {
+		if similar := s.candidates(ctx, &now, found, partial, api.CandidatesMax+1); len(similar) > 0 {
+			return "", api.ErrField("key", "%.80q is not a whole name: did you mean %s?", name,
+				describeCandidates(similar))
+		}
+	}
 	switch {
 	case len(names) == 0 || slices.Contains(names, search.Fold(name)):
 		return name, nil

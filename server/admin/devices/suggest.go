@@ -85,10 +85,15 @@ func (s *Service) Identify(ctx context.Context, field, words string, at *timesta
 		return found[0].GetKey(), nil
 	default:
 		return "", api.ErrField(field, "%.80q matches several devices: use one of %s", words,
-			api.Candidates(found, func(d *adminv1.SuggestedDevice) string {
-				return d.GetKey() + " (" + cmp.Or(d.GetName(), d.GetAddress(), "no name") + ")"
-			}))
+			describeCandidates(found))
 	}
+}
+
+// describeCandidates lists devices by their keys and names.
+func describeCandidates(found []*adminv1.SuggestedDevice) string {
+	return api.Candidates(found, func(d *adminv1.SuggestedDevice) string {
+		return d.GetKey() + " (" + cmp.Or(d.GetName(), d.GetAddress(), "no name") + ")"
+	})
 }
 
 // candidates returns the first devices that match, without their details.
