@@ -10,6 +10,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -127,5 +128,22 @@ func TestDevice_Forecasts(t *testing.T) {
 		if !regexp.MustCompile(tt.want).MatchString(got) || !strings.Contains(sent, tt.sent) {
 			t.Errorf("%s on %q: got %q for the message %s, want %s and %q", tt.search, tt.link, got, sent, tt.want, tt.sent)
 		}
+	}
+}
+
+func TestDevice_AdviceNamesAnAddressThatWasPassedOver(t *testing.T) {
+	const relay, want = "10.70.0.1", "passed over an address for the client, because the relay agent has 10.70.0.1"
+	s := admintest.NewRelaySite(t)
+	s.Reconfigure("subnets: [{prefix: 10.70.0.0/24, allocation: lowest, pools: [10.70.0.1-10.70.0.9]}]\n")
+	s.Send(1, relay, outcome.Offered)
+	s.Receive("n1", time.Now(), relay, admintest.Relayed(1, relay, "\x35\x01")) // Send remembers no message.
+	answers := admintest.Answers{Explainer: &admintest.Explainer{Server: s.Server}, LastMessages: s.LastMessages}
+	api := adminv1.NewDeviceServiceClient(admintest.ConnectWith(t, answers.For(s.Cluster)))
+	resp, err := api.FindDevices(admintest.Deadline(t), &adminv1.FindDevicesRequest{Search: "02:67:00:00:00:01"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(resp.GetDevices()[0].GetAdvice(), "\n"); !strings.Contains(got, want) {
+		t.Errorf("got the advice %q, want %q", got, want)
 	}
 }
