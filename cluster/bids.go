@@ -154,7 +154,7 @@ func (t *tickets) inLog() (log arbitration.Log) {
 		applied = v.Index()
 		log.Ticket = v.Ticket()
 	})
-	if max(n.replica.level(), n.data.folder.Format()) < feature.Tickets {
+	if n.knownLevel() < feature.Tickets {
 		return log
 	}
 	committed := max(n.taker.Committed(), n.raft.CommitIndex())

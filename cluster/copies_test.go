@@ -87,7 +87,7 @@ func TestTakeOver_ACopyStopsNobody(t *testing.T) {
 			}
 			pass(2 * time.Second)
 			plug()
-			spare.stopsBecause("taken over with outdated data")
+			spare.stopsBecause("a copy of a machine")
 			eventually(t, "the alarm", func() bool { return strings.Contains(all[1].Status().Successor, "at 127.") })
 			for i, m := range all {
 				m.mustPropose(bind(i + 1))
@@ -203,7 +203,7 @@ func TestTakeOver_AReturningNodeHasNotBeenServing(t *testing.T) {
 	returning.back()
 	returning.clusterClock.ObserveLeader(term, 1, returning.machineClock.Now())
 	survivor.back()
-	returning.stopsBecause("n1 has taken over without leases")
+	returning.stopsBecause("n1 continues without the data")
 	if r := survivor.mustPropose(renewal(1)); r.Refusal != storage.Granted || !survivor.Serving() {
 		t.Errorf("got the refusal %q and the trouble %q, want a survivor that renews", r.Detail, survivor.trouble())
 	}

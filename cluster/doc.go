@@ -40,7 +40,9 @@
 //	members.go        memberChanges: operators' changes to members; the current list of members
 //	fence.go          startupCheck: checks whether this node has lost data
 //	rejoin.go         rejoiner: makes a node that has lost data a new member
-//	halves.go         the take-over by half of the voters; one of two voters that stops
+//	halves.go         the take-over; one of two voters that stops
+//	newhistory.go     the log and the state of a side that continues without the entries of another
+//	setaside.go       the data that this node has given up for such a side
 //	tickets.go        the ticket for an automatic take-over; bids.go: the bids for it
 //	pairdisks.go      one of two voters whose disk is slow or full
 //	old.go            the search for nodes that this cluster has continued without

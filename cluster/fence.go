@@ -13,6 +13,7 @@ import (
 	"port67/cluster/fence"
 	"port67/cluster/members"
 	"port67/cluster/policy"
+	"port67/cluster/splitbrain"
 	"port67/cluster/takeover"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -121,7 +122,7 @@ func (f fencedNode) Position() policy.LogPosition {
 
 // Startup is part of fence.Node.
 func (f fencedNode) Startup() policy.Startup {
-	startup := policy.Startup{Self: f.id, LogEnd: f.raft.end(), Voters: f.voters()}
+	startup := policy.Startup{Self: f.id, LogEnd: f.raft.end(), Voters: f.withoutAbsent(f.voters())}
 	for _, m := range f.members.Others() {
 		startup.Members = append(startup.Members, m.ID)
 	}
@@ -134,7 +135,7 @@ func (f fencedNode) AskMember(ctx context.Context, id storage.NodeID) (fence.Ans
 	if err != nil {
 		return fence.Answer{}, err
 	}
-	reply, err := client.Recall(ctx, &peerv1.HighWaterMarkRequest{})
+	reply, err := client.Recall(ctx, &peerv1.HighWaterMarkRequest{Standing: f.taker.TakeOverStatus()})
 	if err != nil {
 		if status.Code(err) == codes.PermissionDenied {
 			f.removedBy(id)
@@ -147,14 +148,30 @@ func (f fencedNode) AskMember(ctx context.Context, id storage.NodeID) (fence.Ans
 		Voters: map[storage.NodeID]bool{},
 	}
 	theirs := reply.GetStanding()
-	f.taker.Meet(id, theirs) // Before the fence opens, in case this node is the only voter.
+	f.taker.Meet(id, theirs, true) // Before the fence opens, in case this node is the only voter.
 	if f.taker.Awaits(id, theirs) {
 		answer.Mark = policy.LogPosition{} // It is from before the take-over, so the member itself judges it.
+	}
+	if f.taker.IsApart(id, theirs) {
+		answer.LogEnd = policy.LogPosition{} // Its voters may be those of another history.
 	}
 	for _, id := range reply.GetVoters() {
 		answer.Voters[storage.NodeID(id)] = true
 	}
+	answer.Voters = f.withoutAbsent(answer.Voters)
 	return answer, nil
+}
+
+// withoutAbsent returns the voters that can confirm this node's data. Those that were absent when a minority
+// took over never will, although the log may still list them.
+func (f fencedNode) withoutAbsent(voters map[storage.NodeID]bool) map[storage.NodeID]bool {
+	voters = maps.Clone(voters)
+	if claim := f.taker.Claim(); claim.GetMinority() {
+		for _, id := range claim.GetAbsent() {
+			delete(voters, storage.NodeID(id))
+		}
+	}
+	return voters
 }
 
 // Opened is part of fence.Node.
@@ -164,13 +181,14 @@ func (f fencedNode) Opened(answered, silent int) {
 }
 
 // Recall is part of peerv1.PeerServer: it returns the high-water mark of the caller.
-func (s *service) Recall(ctx context.Context, _ *peerv1.HighWaterMarkRequest,
+func (s *service) Recall(ctx context.Context, in *peerv1.HighWaterMarkRequest,
 ) (*peerv1.HighWaterMarkReply, error) {
 	id := callerOf(ctx)
+	s.n.taker.Dismisses(id, splitbrain.Caller(ctx), in.GetStanding()) // The reply has the verdict.
 	end := s.n.raft.end()
 	reply := &peerv1.HighWaterMarkReply{
 		Mark: fence.ToProto(id, s.n.fence.marks.Get(id)), LastTerm: end.Term, LastIndex: end.Index,
-		Standing: s.n.taker.TakeOverStatus(),
+		Standing: s.n.taker.StatusFor(id),
 	}
 	for id := range s.n.members.Voters() {
 		reply.Voters = append(reply.Voters, string(id))
@@ -190,10 +208,12 @@ func (s *startupCheck) electAlone() {
 // unknownMember is called when a node connects that has a valid certificate but is not a known member. If
 // this node believes that it is the only voter, its disk was rolled back to a time when it was alone: no node
 // can join without the only voter, and no member gets a certificate before the entry that admits it is
-// committed. The fence cannot detect this rollback, because it has no other member to ask.
+// committed. The fence cannot detect this rollback, because it has no other member to ask. A minority that
+// has taken over expects to lack members, and lets them judge its claim.
 func (s *startupCheck) unknownMember(id storage.NodeID) {
+	s.taker.NoteStranger(id)
 	voters := s.members.Voters()
-	if len(voters) == 1 && voters[s.id] && s.leader.current().ready {
+	if len(voters) == 1 && voters[s.id] && s.leader.current().ready && !s.taker.Claim().GetMinority() {
 		s.halt(fmt.Errorf("data folder %s: lists no other node, but the member %s has connected: %w. %s",
 			s.data.folder.Dir(), id, errWentBack, s.replaceRemedy(s.data.folder.Dir())))
 	}

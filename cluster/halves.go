@@ -21,8 +21,8 @@ import (
 	"port67/storage/membership/redundancy"
 )
 
-// TakeOver continues the cluster after exactly half of its voters have failed. It must never be called on
-// both halves while both run.
+// TakeOver continues the cluster with the running members. It must never be called while the absent members
+// serve clients.
 func (n *Node) TakeOver(ctx context.Context, request redundancy.TakeOverRequest,
 ) (redundancy.TakeOverResult, error) {
 	result, err := n.tickets.takeOverByHand(ctx, request)
@@ -103,20 +103,32 @@ func (s *service) Abstain(ctx context.Context, in *peerv1.AbstainRequest) (*peer
 }
 
 // removedBy is called when a member answers that this node was removed. A node that has served without that
-// member keeps running, so that the other side can find it.
+// member first reports that, so that the other side covers its leases.
 func (n *Node) removedBy(id storage.NodeID) {
-	if n.taker.Without(id) {
+	// In its own history, a node with a quorum is drained before its removal.
+	node, _ := n.members.Get(n.id)
+	surprised := n.InTouch() && !node.Removed && n.drainCause(n.id) != storage.DrainForRemoval
+	if n.taker.Without(id) || surprised && n.knownLevel() >= feature.Minorities {
 		n.taker.Outdone(n.members.Name(id))
 	} else {
 		n.rejoiner.membershipEnded()
 	}
 }
 
-// recovers reports whether a take-over can begin a recovery. A node that has just started knows the feature
-// level only from its folder.
-func (n *Node) recovers() bool {
-	return max(n.replica.level(), n.data.folder.Format()) >= feature.TakeOverRecovery
+// giveWay implements takeover.Options.Rejoin. A leader of an earlier release would not cover this
+// node's leases.
+func (n *Node) giveWay(why error) {
+	n.former.Record(true)
+	if n.knownLevel() < feature.Minorities {
+		n.halt(fmt.Errorf("%w. %s", why, n.replaceRemedy(n.data.folder.Dir())))
+		return
+	}
+	n.rejoiner.request(fmt.Errorf("%w. This node joins again by itself. If it is a copy of a machine, "+
+		"switch it off", why))
 }
+
+// knownLevel returns the feature level. A node that has just started knows it only from its folder.
+func (n *Node) knownLevel() uint32 { return max(n.replica.level(), n.data.folder.Format()) }
 
 // endRecovery implements takeover.Options.EndRecovery. A member with this node's state has passed its own
 // check for lost data.
@@ -154,7 +166,12 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 		Self: n.id, Logger: n.logger, Members: n.judgedMembers, Voters: n.members.Voters, Committed: n.committed,
 		Terms:  func() (uint64, uint64) { return n.raft.CurrentTerm(), n.raft.end().Term },
 		Member: n.members.Get, Ask: n.askTakeOver, InTouch: n.InTouch, Open: n.fence.Open, Halt: n.halt,
-		Others: n.members.Others, Serving: n.Serving, Served: n.former.Served, Now: n.Time, Recovers: n.recovers,
+		Others: n.members.Others, Serving: n.Serving, Served: n.served, Now: n.Time, Level: n.knownLevel,
+		Seconds: n.former.Seconds, Isolate: n.isolate, Cover: n.cover, Rejoin: n.giveWay,
+		Calls: func(id storage.NodeID) bool { return n.mesh.Calls(id) },
+		Follows: func(id storage.NodeID) bool {
+			return time.Since(n.raft.transport.LastAck(raft.ServerID(id)).Began) <= aliveMax
+		},
 		TakeOverStatusOf: func(id storage.NodeID) (*peerv1.Standing, bool) { return n.mesh.TakeOverStatus(id) },
 		Position: func() *peerv1.HighWaterMark {
 			return fence.ToProto(n.id,
@@ -184,6 +201,7 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 		Save:          func(b []byte) error { return n.data.folder.WriteFile(fileTakeOver, b) },
 	}, saved)
 	n.fence.taker = n.taker
+	n.rejoiner.taker = n.taker
 	if err != nil {
 		n.logger.Warn("file damaged and replaced by a new one", "file", n.data.folder.Path(fileTakeOver),
 			"error", err, "remedy", "check the disk")
@@ -220,7 +238,19 @@ func (n *Node) judgedMembers(ctx context.Context) (all []membership.Member, err 
 			all = append(all, m)
 		}
 	}
-	return all, nil
+	return n.withOwnRole(all), nil
+}
+
+// withOwnRole returns the members with this node as its node file describes it. Without a quorum, the record
+// of a former witness cannot change.
+func (n *Node) withOwnRole(all []membership.Member) []membership.Member {
+	all = slices.Clone(all)
+	for i := range all {
+		if all[i].Node.ID == n.id {
+			all[i].Node.Witness = n.info.Witness
+		}
+	}
+	return all
 }
 
 // isHalted reports whether a member runs, but serves no clients until an operator acts.
@@ -231,7 +261,7 @@ func (n *Node) isHalted(id storage.NodeID) bool {
 
 // committed implements takeover.Options.Committed.
 func (n *Node) committed(floor uint64) (index uint64, settled bool) {
-	index = max(floor, n.raft.CommitIndex(), n.raft.AppliedIndex())
+	index = max(floor, n.raft.CommitIndex(), n.raft.AppliedIndex(), n.fence.marks.Get(n.id).Index)
 	last, err := n.data.store.LastIndex() // The library's own figure lags behind raftNode.changed.
 	for at := last; at > index; at-- {
 		var l raft.Log

@@ -11,7 +11,6 @@ import (
 
 	"port67/cluster/health"
 	"port67/storage"
-	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
 )
 
@@ -77,17 +76,15 @@ func (m *member) stopsBecause(why string) {
 	eventually(m.t, m.info.Name+" stops because "+why, func() bool { return strings.Contains(m.trouble(), why) })
 }
 
-// hasOnDisk stops the node, and checks that its data folder has the lease of client i.
-func (m *member) hasOnDisk(i int) {
+// rejoins waits until the node has given up its membership for another side, and starts the new member.
+func (m *member) rejoins() {
 	m.t.Helper()
-	_ = m.kill()
-	s, err := ReadFolder(m.dir)
-	if err != nil {
-		m.t.Fatal(err)
+	m.stopsBecause("continues without the data of this node")
+	eventually(m.t, m.info.Name+" is replaced", func() bool { return len(m.done) > 0 })
+	if err := m.kill(); !errors.Is(err, ErrReplaced) {
+		m.t.Fatalf("got %v, want %v", err, ErrReplaced)
 	}
-	if _, has := storage.ViewOf(s.State).Lease(bind(i).Addr); !has {
-		m.t.Errorf("%s has lost the lease of client %d", m.info.Name, i)
-	}
+	m.back()
 }
 
 // image copies the data folder of a node, and returns a function that sets the stopped node back to the copy.
@@ -168,24 +165,16 @@ func TestTakeOver_P2(t *testing.T) {
 	}
 }
 
-func TestTakeOver_RefusedForAMinorityAndAMajority(t *testing.T) {
+func TestTakeOver_RefusedForAMajority(t *testing.T) {
 	t.Parallel()
 	all := clusterOf(t, 3)
-	refusedBecause := func(why string) {
-		eventually(t, "a refusal because "+why, func() bool {
-			_, err := all[0].TakeOver(patient(t), redundancy.TakeOverRequest{})
-			if !errors.Is(err, storage.ErrRefused) {
-				t.Fatalf("got %v, want a refusal", err)
-			}
-			return strings.Contains(err.Error(), why)
-		})
+	_, err := all[0].TakeOver(patient(t), redundancy.TakeOverRequest{})
+	if !errors.Is(err, storage.ErrRefused) || !strings.Contains(err.Error(), "majority") {
+		t.Errorf("got %v, want a refusal because of the majority", err)
 	}
-	refusedBecause("3 of 3 voters answer")
-	_, _ = all[1].kill(), all[2].kill()
-	refusedBecause("only 1 of 3 voters answers, and n2 and n3 may have acknowledged leases")
 }
 
-// A node from an old image takes over. The other node keeps the leases that it would have to drop.
+// A node from an old image takes over. The other node would have to drop leases, so it becomes a new member.
 func TestTakeOver_P1_FromAnImage(t *testing.T) {
 	t.Parallel()
 	all := clusterOf(t, 2)
@@ -198,17 +187,14 @@ func TestTakeOver_P1_FromAnImage(t *testing.T) {
 	if c := all[0].takesOver(); !strings.Contains(c.Doubt, "old image") {
 		t.Errorf("the doubt is %q", c.Doubt)
 	}
+	all[1].back()
+	all[1].rejoins()
+	whole(t, all)
 	all[0].wantRecovery(true)
-	for range 2 {
-		all[1].back()
-		all[1].stopsBecause("n1 has taken over without leases")
-		pass(2 * time.Second)
-		all[1].hasOnDisk(0)
-	}
-	all[0].mustPropose(bind(1))
+	all[1].mustPropose(bind(1))
 }
 
-// The recovery of the second take-over covers the first, so only the node that returns stops.
+// The recovery of the second take-over covers the first, so the node that returns begins no other.
 func TestTakeOver_P1_OneAfterTheOther(t *testing.T) {
 	t.Parallel()
 	all := clusterOf(t, 2)
@@ -220,13 +206,12 @@ func TestTakeOver_P1_OneAfterTheOther(t *testing.T) {
 	all[1].takesOver()
 	all[1].wantRecovery(true)
 	all[0].back()
-	all[0].stopsBecause("n2 has taken over without leases")
-	pass(3 * time.Second)
-	all[1].mustPropose(bind(1))
-	all[0].hasOnDisk(0)
+	all[0].rejoins()
+	whole(t, all)
+	all[1].wantRecovery(false)
 }
 
-// Neither log overwrites the other, and both nodes stop serving, even if one has removed the other.
+// One side continues, and covers the leases of the other, even if it has removed that side.
 func TestTakeOver_BothSides(t *testing.T) {
 	t.Parallel()
 	for name, removes := range map[string]bool{"as members": false, "after a removal": true} {
@@ -250,17 +235,13 @@ func TestTakeOver_BothSides(t *testing.T) {
 			all[0].mustPropose(bind(2))
 			eventually(t, "a record of the quorum", func() bool { return all[0].former.Served() > stopped })
 			all[1].back()
-			all[1].stopsBecause("both sides")
-			all[0].stopsBecause("taken over")
-			if !slices.ContainsFunc(all[1].Status().Members, func(s membership.Member) bool { return s.Split }) {
-				t.Error("no member of the status is marked as split")
+			eventually(t, "a side that gives way", func() bool { return len(all[0].done)+len(all[1].done) > 0 })
+			winner := slices.IndexFunc(all, func(m *member) bool { return m.Serving() })
+			if winner < 0 || removes && winner != 1 {
+				t.Fatalf("got the winner %d, want one side, which is not the removed one", winner)
 			}
-			for i, m := range all {
-				m.hasOnDisk(i)
-			}
-			if all[1].back(); all[1].Serving() {
-				t.Error("n2 serves again after a restart")
-			}
+			all[winner].wantLeases(winner, winner+1)
+			all[winner].wantRecovery(true)
 		})
 	}
 }
@@ -376,7 +357,7 @@ func TestLeave_P1_ImageOfTheOnlyVoter(t *testing.T) {
 	all[0].takesOver()
 	all[0].wantRecovery(true)
 	all[1].back()
-	all[1].stopsBecause("n1 has taken over without leases")
+	all[1].rejoins()
 }
 
 // A node that was absent at a take-over may take over later, so the claim against it must not be replaced.

@@ -114,14 +114,13 @@ func (n *Node) startTerm(ctx context.Context) bool {
 	if max(behind, -behind) > outageMin {
 		n.awaitNextSecond(ctx, position.clock)
 	}
-	var first storage.Command // A tick, unless a recovery begins.
-	doubted, wall := n.taker.Doubted(term), time.Now().Unix()
-	n.replica.read(func(v storage.View) {
-		var due bool
-		if first, due = v.AfterTakeOver(doubted, wall); !due {
-			first = v.FirstCommand(wall)
-		}
-	})
+	wall := time.Now().Unix()
+	first, err := n.firstCommand(term, wall)
+	if err != nil {
+		n.perMinute.Error("the take-over cannot be completed", "error", err,
+			"remedy", "free some space on this disk")
+		return false
+	}
 	if n.raft.CurrentTerm() != term { // The leader's clock belongs to term.
 		return false
 	}
@@ -129,7 +128,7 @@ func (n *Node) startTerm(ctx context.Context) bool {
 	if undated {
 		commands = append(commands, storage.Checkpoint{Wall: wall})
 	}
-	_, err := n.proposer.commitEntry(ctx, commands)
+	_, err = n.proposer.commitEntry(ctx, commands)
 	return err == nil && n.raft.CurrentTerm() == term
 }
 

@@ -20,6 +20,7 @@ import (
 	"port67/cluster/takeover"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
+	"port67/internal/chanlock"
 	"port67/internal/feature"
 	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
@@ -137,7 +138,7 @@ func (n *Node) drainForStop(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if max(n.replica.level(), n.data.folder.Format()) >= feature.DrainCauses {
+	if n.knownLevel() >= feature.DrainCauses {
 		return n.drainFor(ctx, storage.DrainForStop, n.id, true)
 	}
 	limited, cancel := context.WithTimeout(ctx, commitMax)
@@ -228,7 +229,7 @@ type memberChanges struct {
 	taker        *takeover.Taker
 	tickets      *tickets
 	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
-	replacing sync.Mutex
+	replacing chanlock.Mutex
 	// abstained maps the ID of a node that has given up its vote to its process that last did.
 	abstained sync.Map
 	// hurried is true when a member gets its vote as soon as it has caught up.
@@ -486,6 +487,9 @@ func (n *Node) saveAddresses() error {
 // saveKnowledge is the goroutine that saves the high-water marks, the list of members and their addresses.
 func (n *Node) saveKnowledge(ctx context.Context) error {
 	for wallclock.Sleep(ctx, wallclock.Until(saveEvery)) {
+		if len(n.members.Others()) > 0 { // After a restart, a take-over trusts the entries up to this mark.
+			n.fence.marks.Raise(n.id, policy.LogPosition{Index: n.replica.position().index})
+		}
 		if err := errors.Join(n.fence.saveMarks(), n.saveMembers(), n.saveAddresses()); err != nil {
 			n.perMinute.Warn("the positions of the other nodes in the log could not be stored",
 				"folder", n.data.folder.Dir(), "error", err, "remedy", "free some space, and check the disk")

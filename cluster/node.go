@@ -55,6 +55,7 @@ const (
 	fileRecovered = "recovered" // the recovery after a restore has ended
 	fileFastDisk  = "disk-is-fast"
 	fileTakeOver  = "take-over" // a peerv1.TakeOverRecord
+	fileOutdone   = "outdone"   // an outdoneNote
 )
 
 // Node is one member of the cluster. It owns every goroutine of this package, and connects the parts, each of
@@ -93,7 +94,9 @@ type Node struct {
 	taker         *takeover.Taker
 	tickets       *tickets
 
-	former *splitbrain.Watch // looks for nodes that this cluster has continued without
+	former     *splitbrain.Watch // looks for nodes that this cluster has continued without
+	newHistory newHistory
+	setAside   setAside
 }
 
 // newNode creates the parts of a node that need no data folder.
@@ -111,6 +114,7 @@ func newNode(o Options) *Node {
 		inbox:   leaderwatch.NewInbox(),
 		health:  health.NewTable(timing.ContactTimeout),
 	}
+	n.newHistory.covered = map[string]int64{}
 	n.setLogger(o.logger())
 	n.replica.codec.OnCompiled = o.OnConfig
 	if n.machineClock == nil {
@@ -224,8 +228,9 @@ func (n *Node) loadIdentity(o Options) error {
 	}
 	n.rejoiner = &rejoiner{
 		localNode: n.localNode, data: n.data, members: n.members, peers: n.peers,
-		requested: make(chan error, 1),
+		requested: make(chan error, 1), note: n.noteOfOutdone,
 	}
+	n.setAside.load(n.data.folder)
 	n.rejoiner.underway.Store(n.data.folder.Has(fileSuccessor))
 	n.fence = &startupCheck{
 		localNode: n.localNode, Fence: fence.New(), data: n.data, raft: n.raft, leader: n.leader,
@@ -312,6 +317,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 		return fmt.Errorf("data folder %s: %w", n.data.folder.Dir(), err)
 	}
 	n.replica.start()
+	_ = n.taker.DropVoidClaim() // Otherwise the operator must repeat the command.
 	n.mesh.Publish(n.takeOverStatus())
 	n.data.snapshotter = &snapshotter{
 		self: n.id, raft: n.raft, store: n.data.store, snapshots: n.data.snapshots, replica: n.replica,
@@ -354,6 +360,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.certificates.keepRenewed, n.endDrain, n.completeRemovals, n.rejoiner.run, n.data.watch, n.states.watch,
 		n.resigner.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
 		n.keepNoQuorumCopy, n.freeAddresses, n.passCalls, n.resigner.absence.Run, n.tickets.run, n.awaitFatal,
+		n.compareSetAside,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

@@ -51,7 +51,7 @@ func (n *Node) loadFormer(o Options, identity *trust.NodeIdentity) {
 			n.replica.read(func(v storage.View) { cluster, index, unused = v.Backup() })
 			return cluster, index, unused
 		},
-		Split: func(rival string) { n.taker.Split(rival) },
+		Cover: n.cover,
 	})
 }
 
@@ -87,6 +87,14 @@ func (n *Node) sought() (old []storage.OldMember, began int64) {
 		return m.PeerAddr == n.info.advertise() ||
 			slices.ContainsFunc(nodes, func(k storage.Node) bool { return !k.Removed && k.PeerAddr == m.PeerAddr })
 	}), began
+}
+
+// isSought reports whether a member was removed while it was absent after a take-over.
+func (n *Node) isSought(removed storage.Node) bool {
+	old, _ := n.sought()
+	return slices.ContainsFunc(old, func(m storage.OldMember) bool {
+		return m.Name == removed.Name && m.PeerAddr == removed.PeerAddr
+	})
 }
 
 // Meet is part of peerv1.JoiningServer.

@@ -315,7 +315,15 @@ func (s *service) mayCall(ctx context.Context, method string) error {
 	if ok && node.Removed && method != peerv1.Peer_Replace_FullMethodName { // A replaced node may retry.
 		return status.Error(codes.PermissionDenied, ErrRemoved.Error())
 	}
+	if !ok && !slices.Contains(callsOfStrangers, method) {
+		return status.Error(codes.Unavailable, "the caller is not known as a member")
+	}
 	return nil
+}
+
+// callsOfStrangers are the calls with which an unknown member meets a minority that has taken over.
+var callsOfStrangers = []string{
+	peerv1.Peer_Check_FullMethodName, peerv1.Peer_Recall_FullMethodName, peerv1.Peer_Replace_FullMethodName,
 }
 
 // newPeerServer returns the gRPC server for calls between nodes.

@@ -128,7 +128,12 @@ func (r *raftNode) leadsOthers() bool {
 
 // end returns the position of the last entry in this node's log.
 func (r *raftNode) end() policy.LogPosition {
-	term, err := strconv.ParseUint(r.Stats()["last_log_term"], 10, 64)
+	stats := r.Stats()
+	last := "last_log_term"
+	if stats["last_snapshot_index"] == strconv.FormatUint(r.LastIndex(), 10) { // The log may be empty.
+		last = "last_snapshot_term"
+	}
+	term, err := strconv.ParseUint(stats[last], 10, 64)
 	if err != nil {
 		// All releases of the library so far report this value. Without it, a node that was down for a long time
 		// waits for all members that it knows.

@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 	"uuid"
@@ -13,10 +15,14 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"port67/cluster/members"
+	"port67/cluster/policy"
+	"port67/cluster/takeover"
 	"port67/cluster/trust"
+	"port67/internal/feature"
 	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/disk"
 	"port67/storage/lease"
 )
 
@@ -49,6 +55,8 @@ type rejoiner struct {
 	data    *dataFolder
 	members *members.Directory
 	peers   *peers
+	taker   *takeover.Taker
+	note    func() outdoneNote // Node.noteOfOutdone
 	// requested holds the reason why this node must become a new member. Its capacity is 1.
 	requested chan error
 	// underway is true once this node has asked to become a new member. The end of its old membership is then
@@ -99,7 +107,7 @@ func (r *rejoiner) run(ctx context.Context) error {
 		switch {
 		case err == nil:
 			r.logger.Warn("this node has rejoined as a new member, and gets all data from the cluster", "was", r.id,
-				"is", id, "why", why, "remedy", "none needed; check the disk if this repeats")
+				"is", id, "why", why, "remedy", "none needed; without a take-over, check the disk if this repeats")
 			return ErrReplaced
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -140,19 +148,35 @@ func (r *rejoiner) join(ctx context.Context, id storage.NodeID) error {
 	}
 	next := r.describe()
 	next.ID = id
-	reply, err := r.askMembers(ctx, &peerv1.ReplaceRequest{Csr: csr, Node: members.ToProto(next)})
+	request := &peerv1.ReplaceRequest{Csr: csr, Node: members.ToProto(next)}
+	if r.taker.IsOutdone() {
+		request.Standing = r.taker.TakeOverStatus()
+	}
+	reply, err := r.askMembers(ctx, request)
 	if err != nil {
 		return err
 	}
-	told, err := protojson.Marshal(&peerv1.JoinReply{Members: reply.GetMembers()})
-	if err != nil {
+	files := map[string][]byte{
+		fileNodeID: []byte(id),
+		filePair:   append(trust.CertPEM(reply.GetCertificate()), trust.KeyPEM(key)...),
+	}
+	if files[fileMembers], err = protojson.Marshal(&peerv1.JoinReply{Members: reply.GetMembers()}); err != nil {
 		return err
 	}
-	return r.data.folder.Replace(string(r.id), map[string][]byte{
-		fileNodeID:  []byte(id),
-		filePair:    append(trust.CertPEM(reply.GetCertificate()), trust.KeyPEM(key)...),
-		fileMembers: told,
-	}, fileDrained, fileSuccessor, fileTakeOver)
+	aside := []string{fileDrained, fileSuccessor, fileTakeOver}
+	if request.GetStanding() != nil {
+		note := r.note()
+		aside = append(aside, fileMarks) // They are positions in another log.
+		// The lease history can stay only if the new log begins above all its positions.
+		if reply.GetFirstIndex() <= note.lastIndex+1 {
+			aside = append(aside, disk.JournalDir)
+			note.HistoryBegins = time.Now()
+		}
+		if files[fileOutdone], err = json.Marshal(note); err != nil {
+			return err
+		}
+	}
+	return r.data.folder.Replace(string(r.id), files, aside...)
 }
 
 // askMembers asks all other members in turn, because this node may not know the leader. Only the leader
@@ -174,6 +198,12 @@ func (r *rejoiner) askMembers(ctx context.Context, in *peerv1.ReplaceRequest) (*
 			}
 		}
 		cancel()
+		if err == nil && len(reply.GetCertificate()) == 0 { // The leader may have joined after the take-over.
+			if r.members.Learn(reply.GetMembers()) {
+				r.members.NoteChange()
+			}
+			continue
+		}
 		if err == nil || errors.Is(err, storage.ErrRefused) || errors.Is(err, ErrRemoved) ||
 			errors.Is(err, errCopied) {
 			return reply, err
@@ -182,19 +212,38 @@ func (r *rejoiner) askMembers(ctx context.Context, in *peerv1.ReplaceRequest) (*
 	return nil, errNotLeader
 }
 
-// Replace is part of peerv1.PeerServer. Only the leader answers it.
+// Replace is part of peerv1.PeerServer. Only the leader grants it.
 func (s *service) Replace(ctx context.Context, in *peerv1.ReplaceRequest) (*peerv1.ReplaceReply, error) {
-	if !s.n.leader.current().ready {
+	n, caller := s.n, callerOf(ctx)
+	record, known := n.members.Get(caller)
+	outdone := in.GetStanding() != nil
+	switch leads := n.leader.current().ready; {
+	case !n.Serving():
+		return nil, toStatus(errNotLeader)
+	case !leads && outdone && n.InTouch():
+		return &peerv1.ReplaceReply{Members: members.ListToProto(n.members.All())}, nil
+	case !leads:
+		return nil, toStatus(errNotLeader)
+	case !outdone:
+	case !known || record.Removed: // It gets no membership, but its leases count.
+		apart := !known || in.GetStanding().GetClaim() != nil || n.isSought(record)
+		if apart && !n.cover(ctx, n.members.Name(caller), takeover.ServedApart(in.GetStanding())) {
+			return nil, toStatus(errNotLeader)
+		}
+	case !n.taker.MayReplace(ctx, caller):
 		return nil, toStatus(errNotLeader)
 	}
-	reply, err := s.n.memberChanges.replaceHere(ctx, callerOf(ctx), in)
+	reply, err := n.memberChanges.replaceHere(ctx, caller, in)
 	switch {
 	case errors.Is(err, ErrRemoved):
 		return nil, status.Error(codes.PermissionDenied, err.Error())
 	case errors.Is(err, errCopied):
 		return nil, status.Error(codes.AlreadyExists, err.Error())
+	case err != nil:
+		return nil, toStatus(err)
 	}
-	return reply, toStatus(err)
+	reply.FirstIndex, _ = n.data.store.FirstIndex() // It is 0 after an error.
+	return reply, nil
 }
 
 // replaceHere replaces the member old with a new member, and runs on the leader. First, old loses its vote.
@@ -222,7 +271,8 @@ func (c *memberChanges) replaceHere(ctx context.Context, old storage.NodeID, in 
 		return nil, fmt.Errorf("%w: %w", storage.ErrRefused, err)
 	}
 	if !record.Removed {
-		if err := c.replaceMember(ctx, record, next); err != nil {
+		outdone := in.GetStanding() != nil && c.replica.level() >= feature.Minorities
+		if err := c.replaceMember(ctx, record, next, outdone); err != nil {
 			return nil, err
 		}
 	}
@@ -263,11 +313,11 @@ func (c *memberChanges) isCloned(ctx context.Context, id storage.NodeID) bool {
 }
 
 // replaceMember ends the membership of old, and makes next a member.
-func (c *memberChanges) replaceMember(ctx context.Context, old, next storage.Node) error {
+func (c *memberChanges) replaceMember(ctx context.Context, old, next storage.Node, outdone bool) error {
 	if err := c.advanceClock(ctx); err != nil {
 		return err
 	}
-	if err := c.mayReplace(old, next); err != nil {
+	if err := c.mayReplace(old, next, outdone); err != nil {
 		return err
 	}
 	if c.isCloned(ctx, old.ID) {
@@ -282,26 +332,34 @@ func (c *memberChanges) replaceMember(ctx context.Context, old, next storage.Nod
 		}
 		return fmt.Errorf("node %s: %w", old.Name, err)
 	}
-	r, err := c.proposer.propose(ctx, auditedJoin("Rejoin", next, storage.ReplaceNode{Old: old.ID, Node: next}))
+	replace := storage.ReplaceNode{Old: old.ID, Node: next, Outdone: outdone}
+	r, err := c.proposer.propose(ctx, auditedJoin("Rejoin", next, replace))
 	if err == nil && r.Refusal != storage.Granted {
 		err = fmt.Errorf("%w: node %s: %s", storage.ErrRefused, old.Name, r.Detail)
 	}
 	if err == nil {
-		c.logger.Warn("a node had lost data, and has rejoined as a new member", "peer", old.Name, "was", old.ID,
-			"is", next.ID, "remedy", "none needed; check its disk if this repeats")
+		c.logger.Warn("a node with outdated data has rejoined as a new member", "peer", old.Name, "was", old.ID,
+			"is", next.ID, "remedy", "none needed; without a take-over, check its disk if this repeats")
 	}
 	return err
 }
 
-// mayReplace returns an error if next must not replace old now.
-func (c *memberChanges) mayReplace(old, next storage.Node) error {
+// mayReplace returns an error if next must not replace old now. A member that is outdone has no vote to
+// lose, and no disk that fails, so it waits neither for other absent members nor for storage.ReplaceWait.
+func (c *memberChanges) mayReplace(old, next storage.Node, outdone bool) error {
 	if _, err := uuid.Parse(string(next.ID)); err != nil {
 		return fmt.Errorf("%w: node ID %q: not a UUID", storage.ErrRefused, next.ID)
 	}
 	var clock lease.Instant
 	var level uint32
 	c.replica.read(func(v storage.View) { clock, level = v.Clock(), v.Level() })
-	if why := c.clusterView(time.Now()).ReplacementRefusal(old, next, clock, level); why != "" {
+	view := c.clusterView(time.Now())
+	if outdone {
+		waits := func(m policy.Member) bool { return !m.Voter && m.ID != old.ID }
+		view.Members = slices.DeleteFunc(view.Members, waits)
+		clock = clock.Add(storage.ReplaceWait)
+	}
+	if why := view.ReplacementRefusal(old, next, clock, level); why != "" {
 		return fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
 	return nil

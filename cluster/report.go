@@ -141,6 +141,9 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 	}
 	r.health.SetDiskLow(id, reply.GetDiskLow())
 	r.health.SetCondition(id, condition.Of(condition.Findings(reply.GetFindings()), reply.GetTrouble()))
+	if !r.fence.taker.Admits(id) { // Its members and its time may be those of another history.
+		return reply, nil
+	}
 	if at := r.replica.position().index; reply.GetMembersIndex() > at && r.members.Learn(reply.GetMembers()) {
 		r.members.NoteChange()
 	}
@@ -377,6 +380,9 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		DiskLow:  n.data.space.low(),
 		Trouble:  own.Trouble(),
 		Findings: new(uint32(own.Findings())),
+	}
+	if !n.taker.Admits(caller) { // It must not take the members or the time of another history.
+		return reply, nil
 	}
 	if position.index > in.GetApplied() {
 		reply.MembersIndex = position.index

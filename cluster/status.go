@@ -40,7 +40,8 @@ func (n *Node) Status() membership.Status {
 		s.LostFolder = n.data.folder.Dir()
 	}
 	s.Predecessor, s.Successor = n.former.Found()
-	s.Successor = cmp.Or(s.Successor, n.taker.Copy())
+	s.Successor = cmp.Or(s.Successor, n.taker.Rival())
+	s.SetAside = n.setAside.describe(n.data.folder)
 	s.LeadsBecause, s.ServedWithoutQuorum = n.mesh.Because(s.Term), n.NoQuorumCopy().Len()
 	count := map[storage.NodeID]int{}
 	var nodes []storage.Node
@@ -85,14 +86,18 @@ func (n *Node) Status() membership.Status {
 	if alive > len(voters)/2 { // Nothing is lost while a majority can be reached.
 		s.LossesBearable = redundancy.SiteOf(s.Members).Tolerance()
 	} else {
-		s.Doubt = n.taker.Doubt()
+		s.Members = n.withOwnRole(s.Members)
+		s.Doubt, s.Obstacle = n.taker.Forecast(redundancy.SiteOf(s.Members))
 	}
 	return s
 }
 
-// withUnapplied adds the members that are missing from the state because this node has not applied its log.
+// withUnapplied corrects the members of a state whose node has not applied its log.
 func (n *Node) withUnapplied(nodes []storage.Node) []storage.Node {
 	nodes = slices.Clone(nodes)
+	for i := range nodes {
+		nodes[i].Removed = nodes[i].Removed || n.members.ToldRemoved(nodes[i].ID)
+	}
 	for _, m := range append([]storage.Node{n.describe()}, n.members.Others()...) {
 		if !slices.ContainsFunc(nodes, func(known storage.Node) bool { return known.ID == m.ID }) {
 			m.Name = cmp.Or(m.Name, string(m.ID))
@@ -100,12 +105,6 @@ func (n *Node) withUnapplied(nodes []storage.Node) []storage.Node {
 		}
 	}
 	return nodes
-}
-
-// LogEnd returns the term and the index of the last entry in this node's log.
-func (n *Node) LogEnd() (term, index uint64) {
-	end := n.raft.end()
-	return end.Term, end.Index
 }
 
 func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) membership.Member {

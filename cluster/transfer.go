@@ -257,14 +257,24 @@ func (n *Node) admit(id trust.Identity, proto string) error {
 	if proto == trust.ProtoRaft && !n.taker.Admits(storage.NodeID(id.Name)) {
 		return fmt.Errorf("%s: its log and this node's may differ since a take-over", id)
 	}
-	return n.members.Admit(id, proto)
+	err := n.members.Admit(id, proto)
+	if proto == trust.ProtoPeer && n.taker.JudgesStrangers() {
+		return nil
+	}
+	return err
 }
 
 // Check is part of peerv1.PeerServer.
 func (s *service) Check(ctx context.Context, in *peerv1.Vitals) (*peerv1.Vitals, error) {
-	from := callerOf(ctx)
+	caller := callerOf(ctx)
+	from := caller
 	if s.n.taker.Dismisses(from, splitbrain.Caller(ctx), in.GetStanding()) {
 		from = "" // The measurements are not those of a member.
+	}
+	if _, known := s.n.members.Get(caller); !known {
+		s.n.taker.NoteStranger(caller)
+		s.n.taker.Meet(caller, in.GetStanding(), true)
+		return &peerv1.Vitals{Standing: s.n.taker.StatusFor(caller)}, nil
 	}
 	return s.n.mesh.Check(from, in), nil
 }

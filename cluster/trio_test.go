@@ -103,6 +103,7 @@ func (s *seat) begin(id string) {
 	s.fence = &startupCheck{Fence: fence.New()}
 	s.fence.Open()
 	s.taker, _ = takeover.New(takeover.Options{
+		Served: func() int64 { return 0 },
 		Others: func() []storage.Node { return nil }, Serving: func() bool { return true },
 	}, nil)
 	s.peers, s.data.space = newPeers(s.id, nil, s.members.Addr, s.leader), &spaceMonitor{}

@@ -152,7 +152,7 @@ func (s *State) replaceNode(c ReplaceNode) Result {
 		return refuse(NoSuchNode, "the node was removed; join again with a token")
 	}
 	for _, n := range s.nodes {
-		if n.Name == c.Node.Name && n.Was != "" && s.clock < n.Replaced.Add(ReplaceWait) {
+		if !c.Outdone && n.Name == c.Node.Name && n.Was != "" && s.clock < n.Replaced.Add(ReplaceWait) {
 			return refuse(TooSoon, fmt.Sprintf("node %s was replaced %d s ago, and can be replaced only once in %d s",
 				n.Name, s.clock-n.Replaced, ReplaceWait))
 		}

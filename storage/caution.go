@@ -12,8 +12,8 @@ import (
 )
 
 // The old cluster may have given out numbers and withdrawn rights after the backup, so a restore takes the
-// following precautions. Prepare takes them, so a take-over has none. They apply to the backups of all
-// releases, because a restored cluster has the feature level of its first node.
+// following precautions. They apply to the backups of all releases, because a restored cluster has the
+// feature level of its first node. A minority that takes over may lack changes too, and so calls Withhold.
 //
 // All counters continue above one floor: the wall time in tenths of a millisecond. A fixed step would repeat
 // the numbers if one backup is restored twice, and random numbers would not keep the order on which followers
@@ -39,7 +39,7 @@ import (
 // that configure its network, because DHCP must not wait for a person.
 
 // caution holds the precautions against what the old cluster has done after the backup, apart from granting
-// leases (level 11). Only a restore sets them, and no lease depends on them. The slices are never changed in
+// leases (level 11). No lease depends on them. The slices are never changed in
 // place.
 type caution struct {
 	// floor is above every number that the old cluster has given out, and below every number that this cluster
@@ -76,12 +76,23 @@ func (s *State) floorAfter(wall int64) uint64 {
 	return floor
 }
 
-// beginCaution takes the precautions of a restore.
-func (s *State) beginCaution(floor uint64, wall int64) {
+// Withhold takes the precautions of a restore in the state of a minority that has taken over. The state must
+// not be in a log, and its index rises above all lost ones. The certificate authority stays, so admin.crt
+// waits too. Only the credential with the hash kept goes on working.
+func (s *State) Withhold(author string, kept [sha256.Size]byte, wall int64) {
+	s.index = s.floorAfter(wall)
+	s.beginCaution(s.index, author, kept, wall)
+	s.recovery.caution.credentials = s.recovery.caution.credentials.AllBut(kept)
+	s.tokens = nil
+	s.changedNodes()
+}
+
+// beginCaution takes the precautions of a restore. kept is the hash of a login that does not end.
+func (s *State) beginCaution(floor uint64, author string, kept [sha256.Size]byte, wall int64) {
 	if s.before(feature.CautiousRestore) {
 		return
 	}
-	s.access.EndLogins()
+	s.access.EndLogins(kept)
 	if future := s.recovery.evidence.future; future != nil {
 		s.access.KeepWithdrawn(&future.access)
 	}
@@ -99,7 +110,7 @@ func (s *State) beginCaution(floor uint64, wall int64) {
 	s.reservations.SetCounters(floor, floor)
 	s.access.SetVersions(floor)
 	s.trail.AddRestore(floor+1, access.Record{
-		Origin:   access.Origin{Author: "init", Role: access.Administrator, Subject: "cluster", Wall: wall},
+		Origin:   access.Origin{Author: author, Role: access.Administrator, Subject: "cluster", Wall: wall},
 		Outcome:  Granted.String(),
 		Revision: s.revision,
 		At:       s.clock,

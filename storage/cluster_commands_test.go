@@ -116,15 +116,15 @@ func TestReplaceNode(t *testing.T) {
 	const nodeC, nodeD = NodeID("node-c"), NodeID("node-d")
 	b := func(id NodeID) Node { return node(id, func(n *Node) { n.Name = "b" }) }
 	w := newWorld(t, nil)
-	w.want(NoSuchNode, ReplaceNode{nodeB, b(nodeC)})
+	w.want(NoSuchNode, ReplaceNode{Old: nodeB, Node: b(nodeC)})
 	w.must(PutNode{b(nodeB)})
 	w.must(DrainNode{ID: nodeB, Drained: true})
-	w.want(Internal, ReplaceNode{nodeB, b(nodeA)})
-	w.want(Internal, ReplaceNode{nodeB, b("")})
-	w.want(WrongLevel, ReplaceNode{nodeB, Node{ID: nodeC, Name: "b"}})
-	w.must(ReplaceNode{nodeB, b(nodeC)})
-	w.must(ReplaceNode{nodeB, b(nodeC)}) // The answer was lost.
-	w.want(NoSuchNode, ReplaceNode{nodeB, b(nodeD)})
+	w.want(Internal, ReplaceNode{Old: nodeB, Node: b(nodeA)})
+	w.want(Internal, ReplaceNode{Old: nodeB, Node: b("")})
+	w.want(WrongLevel, ReplaceNode{Old: nodeB, Node: Node{ID: nodeC, Name: "b"}})
+	w.must(ReplaceNode{Old: nodeB, Node: b(nodeC)})
+	w.must(ReplaceNode{Old: nodeB, Node: b(nodeC)}) // The answer was lost.
+	w.want(NoSuchNode, ReplaceNode{Old: nodeB, Node: b(nodeD)})
 	old, _ := w.view().Node(nodeB)
 	now, _ := w.view().Node(nodeC)
 	if !old.Removed || now.Removed || now.Drained || now.Was != nodeB || now.Replaced == 0 {
@@ -132,13 +132,17 @@ func TestReplaceNode(t *testing.T) {
 	}
 	w.want(NoSuchNode, PutNode{b(nodeB)})
 	w.must(PutNode{node(nodeC, func(n *Node) { n.Name, n.Version = "b", "2" })})
-	w.want(TooSoon, ReplaceNode{nodeC, b(nodeD)})
+	w.want(TooSoon, ReplaceNode{Old: nodeC, Node: b(nodeD)})
 	w.after(3500, Tick{})
-	w.want(TooSoon, ReplaceNode{nodeC, b(nodeD)})
+	w.want(TooSoon, ReplaceNode{Old: nodeC, Node: b(nodeD)})
 	w.after(100, Tick{})
-	w.must(ReplaceNode{nodeC, b(nodeD)})
+	w.must(ReplaceNode{Old: nodeC, Node: b(nodeD)})
 	w.must(PutNode{node("node-e")})
-	w.must(ReplaceNode{"node-e", node("node-f", func(n *Node) { n.Name = "e" })}) // The limit is per name.
+	w.must(ReplaceNode{Old: "node-e", Node: node("node-f", func(n *Node) { n.Name = "e" })}) // The limit is per name.
+	again := ReplaceNode{Old: nodeD, Node: b("node-g")}
+	w.want(TooSoon, again)
+	again.Outdone = true
+	w.must(again)
 }
 
 // TestSetLevel_P16: no kind of entry is used before every member can read it.

@@ -250,6 +250,8 @@ type (
 	ReplaceNode struct {
 		Old  NodeID
 		Node Node
+		// Outdone says that Old has lost no data by its own fault, but at a take-over. ReplaceWait does not apply.
+		Outdone bool
 	}
 
 	// DrainNode sets whether a node is drained, that is, left without clients.

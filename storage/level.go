@@ -121,6 +121,8 @@ var commandLevels = []levelRow{
 	when(feature.VendorClasses, "a vendor class", func(c Extend) bool { return c.VendorClass != "" }),
 
 	kind[NoteSync](feature.SyncResults, "the result of dhcpctl sync"),
+
+	when(feature.Minorities, "a new member after a take-over", func(c ReplaceNode) bool { return c.Outdone }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

@@ -70,7 +70,7 @@ func TestNodeAddresses6_P16(t *testing.T) {
 		t.Errorf("after a snapshot: got %v, want %v", got.Addresses6, n.Addresses6)
 	}
 	const before = feature.NodeAddresses6 - 1
-	for _, c := range []Command{Found{Node: n}, PutNode{n}, UseToken{Node: n}, ReplaceNode{nodeA, n}} {
+	for _, c := range []Command{Found{Node: n}, PutNode{n}, UseToken{Node: n}, ReplaceNode{Old: nodeA, Node: n}} {
 		if _, beyond := Beyond(c, before); !beyond {
 			t.Errorf("%T with IPv6 addresses is accepted at level %d", c, before)
 		}

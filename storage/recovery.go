@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"net/netip"
 	"slices"
 
@@ -83,7 +84,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	floor := s.floorAfter(wall)
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
-	s.beginCaution(floor, wall)
+	s.beginCaution(floor, "init", [sha256.Size]byte{}, wall)
 	if last, known := ViewOf(s).Wall(); known && s.calendar == nil { // The backup is from a lower level.
 		s.noteDate(last)
 	}
@@ -152,7 +153,7 @@ const uncommittedMax lease.Instant = 60
 // AfterTakeOver returns the command that a new leader commits before any other, if nodes that could not prove
 // that their log was current have taken over in a term. It returns false once that command is applied. wall
 // is the wall time in seconds since 1970.
-func (v View) AfterTakeOver(term uint64, wall int64) (Command, bool) {
+func (v View) AfterTakeOver(term uint64, wall int64) (BeginRecovery, bool) {
 	due := !v.s.before(feature.TakeOverRecovery) && term > v.s.recovery.predecessor.tookOver
 	return BeginRecovery{Term: term, Since: v.s.clock - min(v.s.clock, uncommittedMax), Wall: wall}, due
 }

@@ -33,7 +33,7 @@ func TestWitness_IsAlwaysDrained(t *testing.T) {
 // A release that stores no rooms must get the same digest, and must be able to read every entry.
 func TestWitness_P16(t *testing.T) {
 	placed := node(nodeB, func(n *Node) { n.Room = "east" })
-	for _, c := range []Command{PutNode{placed}, UseToken{Node: placed}, ReplaceNode{nodeA, placed}} {
+	for _, c := range []Command{PutNode{placed}, UseToken{Node: placed}, ReplaceNode{Old: nodeA, Node: placed}} {
 		if _, beyond := Beyond(c, feature.Rooms-1); !beyond {
 			t.Errorf("%T with a room is accepted below level %d", c, feature.Rooms)
 		}

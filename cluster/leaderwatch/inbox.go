@@ -1,7 +1,9 @@
 package leaderwatch
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -75,6 +77,25 @@ func (i *Inbox) Stand(since time.Time) bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// Append gives the library entries that no member has sent, and waits until it has stored them.
+func (i *Inbox) Append(ctx context.Context, entries *raft.AppendEntriesRequest) error {
+	answers := make(chan raft.RPCResponse, 1)
+	select {
+	case i.calls <- raft.RPC{Command: entries, RespChan: answers}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case answer := <-answers:
+		if reply, ok := answer.Response.(*raft.AppendEntriesResponse); ok && reply.Success {
+			return nil
+		}
+		return cmp.Or(answer.Error, errors.New("the log has changed meanwhile, or cannot be written"))
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

@@ -29,6 +29,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -56,6 +57,8 @@ type Options struct {
 	Keep int
 	// Node and Cluster are written to each line.
 	Node, Cluster string
+	// Begins is the time before which lines have positions in another log. It may be zero.
+	Begins time.Time
 	// After reads the journal (journal.Journal.After).
 	After  func(journal.Place) ([]history.Record, journal.Place, error)
 	Logger *slog.Logger
@@ -74,6 +77,8 @@ type Log struct {
 	noQuorum noQuorumLines
 
 	health outputhealth.Health
+	// written is the time up to which the files have the events from another log, or zero.
+	written time.Time
 }
 
 // New returns a Log that writes while Run runs.
@@ -169,6 +174,9 @@ func (l *Log) write() (all bool, err error) {
 			return false, err
 		}
 		l.place = l.placeAfter(last)
+		if last != nil && last.Time.Before(l.opt.Begins) {
+			l.written = last.Time
+		}
 	}
 	for range roundMax {
 		records, next, err := l.opt.After(l.place)
@@ -178,7 +186,8 @@ func (l *Log) write() (all bool, err error) {
 			}
 		}
 		if err == nil {
-			err = l.append(linesOf(records))
+			isWritten := func(old line) bool { return !old.Time.After(l.written) }
+			err = l.append(slices.DeleteFunc(linesOf(records), isWritten))
 		}
 		if err != nil {
 			l.files.close() // A partial write is cut off, or counted, when the files are reopened.
@@ -213,9 +222,9 @@ func (l *Log) append(lines []line) error {
 }
 
 // placeAfter returns the place after the last line on the disk, or the place that this process has reached if
-// that is later. Lines of another cluster are ignored, because their positions refer to another log.
+// that is later. Lines with positions in another log are ignored.
 func (l *Log) placeAfter(last *line) journal.Place {
-	if last == nil || last.Cluster != l.opt.Cluster {
+	if last == nil || last.Cluster != l.opt.Cluster || last.Time.Before(l.opt.Begins) {
 		return l.place
 	}
 	at := history.Position{Index: last.LogIndex, Ordinal: last.Ordinal}

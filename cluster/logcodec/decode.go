@@ -223,8 +223,9 @@ func (d *decoder) clusterCommand(m *raftlogv1.Command) storage.Command {
 		d.check("RemoveNode", k.RemoveNode)
 		return storage.RemoveNode{ID: storage.NodeID(k.RemoveNode.Id), Sought: k.RemoveNode.Sought}
 	case *raftlogv1.Command_ReplaceNode:
-		d.check("ReplaceNode", k.ReplaceNode)
-		return storage.ReplaceNode{Old: storage.NodeID(k.ReplaceNode.Old), Node: d.node(k.ReplaceNode.Node)}
+		c := k.ReplaceNode
+		d.check("ReplaceNode", c)
+		return storage.ReplaceNode{Old: storage.NodeID(c.Old), Node: d.node(c.Node), Outdone: c.Outdone}
 	case *raftlogv1.Command_DrainNode:
 		d.check("DrainNode", k.DrainNode)
 		cause := storage.DrainCause(d.octet("cause", k.DrainNode.Cause))

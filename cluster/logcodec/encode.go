@@ -148,7 +148,7 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 		m.Kind = &raftlogv1.Command_RemoveNode{RemoveNode: remove}
 	case storage.ReplaceNode:
 		m.Kind = &raftlogv1.Command_ReplaceNode{ReplaceNode: &raftlogv1.ReplaceNode{
-			Old: []byte(c.Old), Node: e.node(c.Node),
+			Old: []byte(c.Old), Node: e.node(c.Node), Outdone: c.Outdone,
 		}}
 	case storage.DrainNode:
 		m.Kind = &raftlogv1.Command_DrainNode{DrainNode: &raftlogv1.DrainNode{

@@ -80,8 +80,8 @@ type Options struct {
 	// Verify returns the identity in a certificate that an authority of this cluster has signed.
 	Verify func(*x509.Certificate) (trust.Identity, error)
 	Halt   func(error)
-	// Split stops this node, because a removed member has served clients too.
-	Split func(rival string)
+	// Cover begins a recovery, unless one has begun since a removed member last served.
+	Cover func(ctx context.Context, name string, served int64) bool
 }
 
 // Watch is one node's part in the search. It is safe for concurrent use.
@@ -136,6 +136,13 @@ func (w *Watch) Served() int64 {
 	return w.service.served()
 }
 
+// Seconds returns for how long serves has been true since a wall time.
+func (w *Watch) Seconds(since int64) int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.service.secondsSince(since)
+}
+
 // Unrivalled reports whether this cluster is in use, and has since found no old cluster with a quorum.
 func (w *Watch) Unrivalled() bool {
 	unused := w.o.Unused()
@@ -179,18 +186,23 @@ func (w *Watch) Run(ctx context.Context) error {
 	})
 	for more := true; more; {
 		more = wallclock.Sleep(ctx, wallclock.Until(time.Second))
-		quorum := w.serves()
-		w.mu.Lock()
-		if quorum {
-			w.newer = ""
-		}
-		content := w.service.note(quorum, w.o.Now().Unix(), !more)
-		w.mu.Unlock()
-		if content != nil {
-			_ = w.o.Folder.UpdateFile(fileServed, content) // Other parts report a disk that fails.
-		}
+		w.Record(!more)
 	}
 	return ctx.Err()
+}
+
+// Record notes whether this node serves now. last is true if the node is about to stop.
+func (w *Watch) Record(last bool) {
+	quorum := w.serves()
+	w.mu.Lock()
+	if quorum {
+		w.newer = ""
+	}
+	content := w.service.note(quorum, w.o.Now().Unix(), last)
+	w.mu.Unlock()
+	if content != nil {
+		_ = w.o.Folder.UpdateFile(fileServed, content) // Other parts report a disk that fails.
+	}
 }
 
 // search calls the old nodes once.
@@ -223,7 +235,7 @@ func (w *Watch) search(ctx context.Context) {
 	var running []string
 	for _, a := range answers {
 		switch other := a.ClusterID != w.o.Cluster; {
-		case other && !a.Reply.GetStopped(), !other && request != nil && w.isRival(a, began):
+		case other && !a.Reply.GetStopped(), !other && request != nil && w.isRival(ctx, a, began):
 			running = append(running, a.String())
 		case other && a.Reply.GetSecondsSince() > redundancy.BrieflyMax:
 			running = append(running, fmt.Sprintf("%v and has stopped itself, but only after it had served clients "+
@@ -276,20 +288,19 @@ func (w *Watch) giveWay(ctx context.Context, to *Answer) {
 }
 
 // isRival reports whether a removed member has served clients that the recovery from began does not cover. If
-// its answer is verified, this node stops as after any take-over on both sides, unless that member is
-// an unused copy.
-func (w *Watch) isRival(a *Answer, began int64) bool {
+// its answer is verified, a new recovery begins when it has stopped serving, unless it is an unused copy.
+func (w *Watch) isRival(ctx context.Context, a *Answer, began int64) bool {
 	r := a.Reply
 	named, _ := trust.IdentityOf(a.Cert)
 	leads := r.GetLeader() != "" && !w.o.IsMember(storage.NodeID(r.GetLeader()))
-	covered := r.GetServed() != 0 && r.GetServed() < began
+	covered := r.GetServed() != 0 && r.GetServed() <= began
 	if w.o.IsMember(storage.NodeID(named.Name)) || !leads && (!r.GetTookOver() || covered) {
 		return false
 	}
-	if _, err := w.o.Verify(a.Cert); err == nil && !r.GetUnused() {
-		w.o.Split(a.Name)
+	if _, err := w.o.Verify(a.Cert); err != nil || leads || r.GetUnused() {
+		return true
 	}
-	return true
+	return !w.o.Cover(ctx, a.Name, max(r.GetServed(), 1))
 }
 
 // Meet answers the call of another cluster. The caller adds what only it knows to the reply.

@@ -1,22 +1,15 @@
 package takeover
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"slices"
-
-	"google.golang.org/protobuf/proto"
 
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
-	"port67/storage/membership/redundancy"
 )
 
 // acceptedMax is the number of accepted claims that a node remembers.
 const acceptedMax = 4
-
-// ErrSplit is the reason why a node halts if a rival has taken over too.
-var ErrSplit = errors.New("both sides have taken over")
 
 func names(c *peerv1.TakeOverClaim, id storage.NodeID) bool {
 	return slices.Contains(c.GetAbsent(), string(id))
@@ -42,22 +35,22 @@ func (t *Taker) Released() storage.NodeID {
 
 // TakeOverStatus returns this node's take-over status, for the other members.
 func (t *Taker) TakeOverStatus() *peerv1.Standing {
-	s := &peerv1.Standing{Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving()}
-	if s.GetClaim() != nil {
-		s.Served = t.o.Served()
+	s := &peerv1.Standing{
+		Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving(), Served: t.o.Served(),
+		Outdone: t.IsOutdone(), Dismissed: t.dismissed.Load(),
 	}
-	s.Copy = t.record.Load().GetCopy()
-	if d := t.dismissed.Load(); d != nil {
-		s.Dismissed = d.claim
+	if c := s.GetClaim(); c != nil {
+		s.Seconds = new(t.o.Seconds(c.GetBegan()))
+		s.Rebuilt = t.isRebuilt(c)
 	}
 	return s
 }
 
-// Stopped reports whether a take-over has stopped this node permanently.
-func (t *Taker) Stopped() bool {
-	r := t.record.Load()
-	return r.GetRival() != "" || r.GetOutdoneBy() != ""
-}
+// IsOutdone reports whether another side continues without the data of this node.
+func (t *Taker) IsOutdone() bool { return t.record.Load().GetOutdoneBy() != "" }
+
+// Stopped reports whether a take-over has ended the service of this member.
+func (t *Taker) Stopped() bool { return t.record.Load().GetRival() != "" || t.IsOutdone() }
 
 // Without reports whether this node has continued without a member, and so may have leases that it lacks.
 func (t *Taker) Without(id storage.NodeID) bool { return names(t.Claim(), id) && t.Alone() }
@@ -72,11 +65,11 @@ func (t *Taker) Alone() bool {
 // Admits reports whether this node may exchange Raft calls with a member. A member that was absent at a
 // take-over must first accept the claim, because one log could overwrite committed entries of the other.
 // While the take-over runs, it is not admitted at all, so that the stand-in completes a quorum only with all
-// survivors.
+// survivors. Nobody accepts the claim of a minority.
 func (t *Taker) Admits(id storage.NodeID) bool {
 	own := t.Claim()
 	switch {
-	case t.record.Load().GetOutdoneBy() != "":
+	case t.IsOutdone():
 		return false
 	case !names(own, id):
 		return true
@@ -87,8 +80,14 @@ func (t *Taker) Admits(id storage.NodeID) bool {
 		return true
 	}
 	theirs, current := t.o.TakeOverStatusOf(id)
-	mine, other := t.halves(id, &peerv1.Standing{Claim: own, Accepted: t.record.Load().GetAccepted()}, theirs)
+	mine, other := t.sides(id, &peerv1.Standing{Claim: own, Accepted: t.record.Load().GetAccepted()}, theirs)
 	return current && !t.running() && !mine.Conflict(other) && !t.Awaits(id, theirs)
+}
+
+// IsApart reports whether the log of a member may continue another history than that of this node.
+func (t *Taker) IsApart(id storage.NodeID, theirs *peerv1.Standing) bool {
+	c := theirs.GetClaim()
+	return theirs.GetOutdone() || names(c, t.o.Self) && t.isDismissed(c) || t.Awaits(id, theirs)
 }
 
 // Awaits reports whether a member that was absent at a take-over has yet to accept this node's claim.
@@ -96,62 +95,6 @@ func (t *Taker) Awaits(id storage.NodeID, theirs *peerv1.Standing) bool {
 	own := t.Claim()
 	return names(own, id) && own.GetId() != 0 && !own.GetYielded() &&
 		!slices.Contains(theirs.GetAccepted(), own.GetId())
-}
-
-// halves describes the take-over statuses of this node and of member id for package redundancy.
-func (t *Taker) halves(id storage.NodeID, own, theirs *peerv1.Standing) (mine, other redundancy.Half) {
-	half := func(s, rival *peerv1.Standing, absent storage.NodeID) redundancy.Half {
-		c, against := s.GetClaim(), rival.GetClaim().GetId() // A claim stored before 0.6.0 has no ID.
-		return redundancy.Half{
-			Claims: names(c, absent), Term: c.GetTerm(), LogTerm: c.GetLogTerm(), Careful: c.GetDoubt() != "",
-			Began: c.GetBegan(), Served: s.GetServed(),
-			Unseen: against != 0 && !slices.Contains(s.GetAccepted(), against),
-		}
-	}
-	return half(own, theirs, id), half(theirs, own, t.o.Self)
-}
-
-// judge returns what this node must do about the take-over status of a member.
-func (t *Taker) judge(id storage.NodeID, theirs *peerv1.Standing) redundancy.Meeting {
-	claim := theirs.GetClaim()
-	switch n, _ := t.o.Member(id); {
-	case n.Removed, t.Stopped():
-		return redundancy.Continue
-	case theirs.GetDismissed() != 0 && theirs.GetDismissed() == t.Claim().GetId():
-		return redundancy.Yield
-	case !names(claim, t.o.Self):
-		return redundancy.Continue
-	case theirs.GetCopy(), t.isDismissed(claim):
-		return redundancy.Dismiss
-	}
-	mine, other := t.halves(id, t.TakeOverStatus(), theirs)
-	leader := t.o.Leader()
-	mine.Served = t.o.Served()
-	mine.Whole = leader == t.o.Self || leader == id
-	mine.Running = t.o.Doubt(false) == ""
-	open := mine.Unseen && !claim.GetYielded()
-	follows := leader != "" && !mine.Whole // Such a node has marks from after the take-over.
-	return mine.Meet(other, open, open && !follows && t.knowsMore(claim))
-}
-
-// Meet judges the claim of a member against this node, and acts on the result.
-func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
-	claim := theirs.GetClaim()
-	switch t.judge(id, theirs) {
-	case redundancy.Outdone:
-		t.Outdone(t.nameOf(id))
-	case redundancy.Split:
-		t.Split(t.nameOf(id))
-	case redundancy.Dismiss:
-		t.dismiss(id, "", theirs)
-	case redundancy.Yield:
-		t.yield(id)
-	case redundancy.Continue:
-	case redundancy.Accept:
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		_ = t.change(func(r *peerv1.TakeOverRecord) { accept(r, claim) }) // After an error, it is judged again.
-	}
 }
 
 // knowsMore reports whether this node has entries that the survivors of a claim lacked, or those of a claim
@@ -182,56 +125,32 @@ func (t *Taker) claimant() (name string, now bool) {
 	return "", false
 }
 
-// Doubted returns the highest term below limit in which members have taken over in doubt, or 0. It includes
-// the claims of other members, because an absent node may return and lead before the recovery has begun.
-func (t *Taker) Doubted(limit uint64) (term uint64) {
+// Doubted returns the claim with the highest term below limit in which members have taken over in doubt, or
+// nil. It includes the claims of other members, because an absent node may return and lead before the
+// recovery has begun. That cannot happen after the claim of a minority.
+func (t *Taker) Doubted(limit uint64) (latest *peerv1.TakeOverClaim) {
 	claims := []*peerv1.TakeOverClaim{t.Claim()}
 	for _, n := range t.o.Others() {
-		if s, _ := t.o.TakeOverStatusOf(n.ID); !t.Stopped() && !s.GetHalted() && !t.isDismissed(s.GetClaim()) {
-			claims = append(claims, s.GetClaim())
+		s, _ := t.o.TakeOverStatusOf(n.ID)
+		if c := s.GetClaim(); !t.Stopped() && !s.GetHalted() && !t.isDismissed(c) && !c.GetMinority() {
+			claims = append(claims, c)
 		}
 	}
 	for _, c := range claims {
-		if c.GetDoubt() != "" && c.GetTerm() < limit {
-			term = max(term, c.GetTerm())
+		if c.GetDoubt() != "" && c.GetTerm() < limit && c.GetTerm() > latest.GetTerm() {
+			latest = c
 		}
 	}
-	return term
+	return latest
 }
 
-// Split stops this node permanently, because a rival has taken over too.
-func (t *Taker) Split(rival string) { t.stop(func(r *peerv1.TakeOverRecord) { r.Rival = rival }) }
-
-// Outdone stops this node permanently, because a member has continued without entries that it has committed.
-func (t *Taker) Outdone(by string) { t.stop(func(r *peerv1.TakeOverRecord) { r.OutdoneBy = by }) }
-
-// stop records a reason to halt, because a restart does not undo the damage.
-func (t *Taker) stop(edit func(*peerv1.TakeOverRecord)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.Stopped() {
-		return
-	}
-	if t.change(edit) != nil { // The next start finds the cause again.
-		next := proto.CloneOf(t.record.Load())
-		edit(next)
-		t.record.Store(next)
-	}
-	t.haltIfStopped()
-	t.o.Recheck()
+// Unused reports whether this node has begun a recovery by a take-over, and has served no client since.
+func (t *Taker) Unused() bool {
+	mine, _ := t.sides("", t.TakeOverStatus(), nil)
+	return mine.Unused()
 }
 
-func (t *Taker) haltIfStopped() {
-	switch r := t.record.Load(); {
-	case r.GetRival() != "":
-		t.o.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, r.GetRival()))
-	case r.GetCopy():
-		t.o.Halt(fmt.Errorf("a copy of this node has taken over with outdated data, while the cluster of %s was "+
-			"serving: switch that copy off. If the original machine is lost, remove the node from the cluster, and "+
-			"let the copy join with an empty data folder", r.GetOutdoneBy()))
-	case r.GetOutdoneBy() != "":
-		t.o.Halt(fmt.Errorf("%s has taken over without leases that only this node has; they stay in its data "+
-			"folder. Follow \"A node has leases that the cluster lacks\" in docs/operations/two-machines.md",
-			r.GetOutdoneBy()))
-	}
+func (t *Taker) nameOf(id storage.NodeID) string {
+	n, _ := t.o.Member(id)
+	return cmp.Or(n.Name, string(id))
 }

@@ -23,8 +23,10 @@ func survivor(t *testing.T) *Taker {
 	}
 	taker, err := New(Options{
 		Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
-		Doubt: func(bool) string { return "" },
-		Self:  "n1", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
+		Doubt: func(bool) string { return "" }, Seconds: func(int64) int64 { return 0 },
+		Others: func() []storage.Node { return nil }, Voters: func() map[storage.NodeID]bool { return nil },
+		InTouch: func() bool { return false },
+		Self:    "n1", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
 		Member:           func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
 		TakeOverStatusOf: func(storage.NodeID) (*peerv1.Standing, bool) { return &peerv1.Standing{}, true },
 	}, saved)
@@ -56,22 +58,13 @@ func TestMeet_P2_AReplacedClaim(t *testing.T) {
 		}
 	}
 	for accepted, stops := range map[uint64]bool{1: true, 7: false} {
-		saved, err := proto.Marshal(&peerv1.TakeOverRecord{Accepted: []uint64{accepted}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		taker, err := New(Options{
-			Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
-			Doubt: func(bool) string { return "" },
-			Self:  "n2", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
-			Member: func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
-			Lost:   func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < 36 },
-			Halt:   func(error) {}, Recheck: func() {},
-		}, saved)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if taker.Meet("n1", &peerv1.Standing{Claim: claim(9, 40, claim(7, 18, nil))}); taker.Stopped() != stops {
+		taker := survivor(t)
+		taker.record.Store(&peerv1.TakeOverRecord{Accepted: []uint64{accepted}})
+		taker.o.Self = "n2"
+		taker.o.Lost = func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < 36 }
+		taker.o.Rejoin, taker.o.Recheck = func(error) {}, func() {}
+		taker.Meet("n1", &peerv1.Standing{Claim: claim(9, 40, claim(7, 18, nil))}, true)
+		if taker.Stopped() != stops {
 			t.Errorf("after accepting claim %d: got stopped %t, want %t", accepted, taker.Stopped(), stops)
 		}
 	}
@@ -102,9 +95,9 @@ func TestPlan_P2_TheSameNodeIsAbsentAgain(t *testing.T) {
 	}{{7, 40, false}, {7, 41, true}, {1, 20, true}} {
 		n2 := survivor(t)
 		n2.record.Store(&peerv1.TakeOverRecord{Accepted: []uint64{c.accepted}})
-		n2.o.Self, n2.o.Serving, n2.o.Halt, n2.o.Recheck = "n2", no, func(error) {}, func() {}
+		n2.o.Self, n2.o.Serving, n2.o.Rejoin, n2.o.Recheck = "n2", no, func(error) {}, func() {}
 		n2.o.Lost = func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < c.mark }
-		if n2.Meet("n1", &peerv1.Standing{Claim: request.GetClaim()}); n2.Stopped() != c.stops {
+		if n2.Meet("n1", &peerv1.Standing{Claim: request.GetClaim()}, true); n2.Stopped() != c.stops {
 			t.Errorf("%+v: got stopped %t", c, n2.Stopped())
 		}
 	}

@@ -1,36 +1,29 @@
-// Package takeover lets exactly half of the voters continue without the others (design/rooms.md#take-over).
+// Package takeover lets the running members continue without the others (design/rooms.md#take-over).
 //
-// For a few seconds, the survivors count one absent voter as present. They elect a leader by the rules of
-// Raft, and that leader takes the vote from the absent node. Half of the voters overlap every majority, so no
-// committed entry is lost, and the other half cannot commit anything, unless it takes over too.
+// If they are exactly half of the voters, they count one absent voter as present for a few seconds. They
+// elect a leader by the rules of Raft, and that leader takes the vote from the absent node. Half of the
+// voters overlap every majority, so no committed entry is lost, and the other half cannot commit anything,
+// unless it takes over too. All other survivors are a minority, and begin a new history from their newest
+// log.
 //
 //	takeover.go   the command, and a voter that gives up its vote
-//	claims.go     the claim, which exposes a take-over on both sides, or by a node that has lost data
-//	copies.go     a take-over on a copy of a machine
+//	minority.go   the steps of a minority
+//	claims.go     the claim, and the members that it keeps out
+//	meeting.go    the verdict if two histories meet, and what follows on both sides
 //	transport.go  the answers for the absent voter
 //
 // # Copies of a machine
 //
-// An image of a machine has the certificate of its node, so its claim looks like that of the member. If a
-// claim would stop a node, two facts can show that it comes from a copy:
+// An image of a machine has the certificate of its node, so its claim looks like that of the member. A copy
+// is judged like any other side, but three rules keep it from harming the cluster:
 //
-//   - The claiming side has been unused since its take-over, and this node has had a quorum since then, or
-//     still renews leases from its last quorum. If both sides have a claim, the claiming side has not served
-//     since either claim.
-//   - This node has no claim, and has a quorum that it leads or that the claiming member leads. The real
-//     member would exchange no Raft calls with it.
+//   - A node that exchanges Raft calls with the real member dismisses the claim.
+//   - A node stops only for a side that answers at the member's address.
+//   - A side that has stopped gets a new membership, and causes a recovery, only if it answers there.
 //
-// The node then ignores the copy, raises the alarm new_cluster, and tells the copy to stop.
-//
-// These facts can mislead a node that has entries which the claiming side lacks:
-//
-//   - A node whose machine was frozen believes in its quorum for a few seconds after it resumes. The
-//     survivors may then stop instead of this node. With four voters, it may instead follow them and drop
-//     those entries.
-//   - During an election, a node has no quorum. If a copy that has served clients first calls at that moment,
-//     the node stops.
-//   - If a node's clock was set after its last quorum, and the claiming side is unused, either side may be
-//     the one that stops.
+// The first rule can mislead a node whose machine was frozen, because it believes in its quorum for a few
+// seconds after it resumes. The survivors may then stop instead of this node. With four voters, it may
+// instead follow them and drop entries.
 //
 // This package is a shell.
 package takeover
@@ -48,6 +41,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/chanlock"
+	"port67/internal/feature"
 	"port67/internal/humanize"
 	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
@@ -61,6 +55,8 @@ const (
 	// the absent voter can have its vote again.
 	armedFor  = 8 * time.Second
 	pollEvery = 20 * time.Millisecond
+	// quorumLingers is the number of seconds for which a node may still believe in a quorum that it has lost.
+	quorumLingers = 5
 )
 
 // Options connect a Taker to its node.
@@ -88,13 +84,16 @@ type Options struct {
 	// other nodes serve alone, and may be nil.
 	Doubt           func(servedElsewhere bool) string
 	ServedElsewhere func() bool
-	// Recovers reports whether the feature level lets a take-over begin a recovery.
-	Recovers func() bool
+	// Level returns the feature level, even if the node has yet to apply its log.
+	Level func() uint32
 	// Member returns the record of a member, and Others the other members that are not removed.
 	Member func(storage.NodeID) (storage.Node, bool)
 	Others func() []storage.Node
 	// TakeOverStatusOf is mesh.Mesh.TakeOverStatus.
 	TakeOverStatusOf func(storage.NodeID) (s *peerv1.Standing, current bool)
+	// Calls is mesh.Mesh.Calls. Follows reports whether a member has just acknowledged entries of this node.
+	Calls   func(storage.NodeID) bool
+	Follows func(storage.NodeID) bool
 	// Ask calls Join on another member.
 	Ask func(context.Context, storage.NodeID, *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error)
 
@@ -103,11 +102,18 @@ type Options struct {
 	// EndRecovery ends the recovery of the take-over in a term, if the absent members have the state of this
 	// node. It returns false if it must be called again.
 	EndRecovery func(ctx context.Context, term uint64, absent []string) bool
+	// Cover begins a recovery, unless one has begun since a member last served. It returns false if it must be
+	// called again.
+	Cover func(ctx context.Context, name string, served int64) bool
+	// Isolate appends an entry of a term above term. It leaves only the running members in Raft's
+	// configuration, with this node as the only voter.
+	Isolate func(ctx context.Context, term uint64, running []storage.NodeID) error
 
 	Leads   func() bool // according to Raft
 	InTouch func() bool
 	Serving func() bool
-	Served  func() int64 // as in redundancy.Half
+	Served  func() int64 // as in redundancy.Side
+	Seconds func(since int64) int64
 	Now     func() time.Time
 	Demote  func(context.Context, storage.NodeID) error
 	// Open lets this node vote, although the absent members have not confirmed its data.
@@ -115,6 +121,7 @@ type Options struct {
 	// Recheck closes the connections that Admits no longer allows.
 	Recheck func()
 	Halt    func(error)
+	Rejoin  func(error) // halts this node, and makes it a new member
 	Save    func([]byte) error
 }
 
@@ -127,7 +134,10 @@ type Taker struct {
 	wake   chan struct{}                         // capacity 1
 	mu     chanlock.Mutex                        // held while record or armed change
 
-	dismissed atomic.Pointer[dismissal] // nil until a copy has called
+	dismissed atomic.Uint64            // the ID of the last claim that has lost against this node
+	rival     atomic.Pointer[sighting] // nil until another side has called that this node does not follow
+	losing    atomic.Pointer[defeat]   // nil until this node, with a quorum, has lost against a claim
+	stranger  atomic.Pointer[sighting] // nil until an unknown member has called
 }
 
 // arming describes a running take-over.
@@ -187,55 +197,59 @@ func (t *Taker) plan(ctx context.Context,
 	}
 	site := redundancy.SiteOf(members)
 	plan, why := site.TakeOver()
-	_, settled := t.o.Committed(t.record.Load().GetCommitted())
-	if why == "" && !settled && len(t.o.Voters()) > 1 { // The only voter commits what it stores.
-		why = "the members were being changed when the quorum was lost, so the absent nodes may have a majority " +
-			"of their own: start more nodes, or restore the cluster as docs/operations/emergency.md describes"
-	}
-	if why == "" && (t.o.Leads() || t.o.InTouch()) {
-		why = "this node has a leader, so a majority answers, and the cluster needs no take-over"
+	if t.o.Leads() || t.o.InTouch() {
+		why = "this node serves with a majority, or has taken over already, so the cluster needs no take-over; " +
+			"dhcpctl status shows what is left to do"
 	}
 	if name, now := t.claimant(); why == "" && now {
 		why = name + " has continued without this node, and is running: repair the calls between the two"
 	}
-	if why != "" {
+	plan.Minority = plan.Minority || t.isUnsure(absentIDs(site, plan))
+	if why = cmp.Or(why, t.obstacle(plan.Minority)); why != "" {
 		return nil, plan, nil, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
-	doubt := t.Doubt()
-	request := &peerv1.TakeOverRequest{Claim: t.newClaim()}
-	request.Claim.Positions = []*peerv1.HighWaterMark{t.o.Position()}
-	request.Claim.Doubt = doubt
-	claimant, _ := t.claimant()
-	request.Claim.Lasting = claimant != "" // A sign from clients is only a guess.
+	request := &peerv1.TakeOverRequest{Claim: t.claimFor(site, plan)}
 	for i := range site.Members {
-		id := string(site.Members[i].Node.ID)
 		if site.Members[i].Voter {
-			request.Voters = append(request.Voters, id)
-		}
-		if plan.Absent.Has(i) {
-			request.Claim.Absent = append(request.Claim.Absent, id)
+			request.Voters = append(request.Voters, string(site.Members[i].Node.ID))
 		}
 	}
 	slices.Sort(request.Voters)
-	slices.Sort(request.Claim.Absent)
+	return site, plan, request, nil
+}
+
+// absentIDs returns the absent members of a plan, sorted.
+func absentIDs(site *redundancy.Site, plan redundancy.TakeOver) (ids []string) {
+	for i := range site.Members {
+		if plan.Absent.Has(i) {
+			ids = append(ids, string(site.Members[i].Node.ID))
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// claimFor returns this node's claim for a plan.
+func (t *Taker) claimFor(site *redundancy.Site, plan redundancy.TakeOver) *peerv1.TakeOverClaim {
+	claim := t.newClaim()
+	claim.Doubt = t.doubtOf(plan.Minority)
+	claim.Positions = []*peerv1.HighWaterMark{t.o.Position()}
+	claim.Committed, _ = t.o.Committed(t.record.Load().GetCommitted())
+	claim.Absent = absentIDs(site, plan)
+	claimant, _ := t.claimant()
+	claim.Minority = plan.Minority
+	claim.Lasting = plan.Minority || claimant != "" // A sign from clients is only a guess.
 	// The log may end with entries of an earlier attempt, so an absent node must judge that claim too. The new
 	// claim has its own ID, because that node may have accepted the old one and committed entries since.
-	switch old := t.Claim(); {
-	case slices.Equal(old.GetAbsent(), request.Claim.GetAbsent()):
-		request.Claim.LogTerm, request.Claim.Earlier = old.GetLogTerm(), old.GetEarlier()
-		if len(old.GetPositions()) > 0 {
-			request.Claim.Earlier = old
+	old := t.Claim()
+	claim.Earlier = old
+	if !plan.Minority && slices.Equal(old.GetAbsent(), claim.GetAbsent()) {
+		claim.LogTerm = old.GetLogTerm()
+		if len(old.GetPositions()) == 0 {
+			claim.Earlier = old.GetEarlier()
 		}
-	case old != nil && (!t.Alone() || t.running()):
-		// Its leader may have taken a vote without this node's knowledge, and half of the old voters need not
-		// overlap a majority of the remaining ones.
-		return nil, plan, nil, fmt.Errorf("%w: this node has begun a take-over with other nodes, and does "+
-			"not know how it ended: start those nodes, or restore the cluster as docs/operations/emergency.md "+
-			"describes", storage.ErrRefused)
-	default:
-		request.Claim.Earlier = old
 	}
-	return site, plan, request, nil
+	return claim
 }
 
 // newClaim returns a claim with this node's terms that names nobody yet.
@@ -244,9 +258,6 @@ func (t *Taker) newClaim() *peerv1.TakeOverClaim {
 	claim.Term, claim.LogTerm = t.o.Terms()
 	return claim
 }
-
-// Doubt returns why a take-over by this node would have to begin a recovery, or "".
-func (t *Taker) Doubt() string { return t.o.Doubt(t.hasSign()) }
 
 // hasSign reports whether a claim or a client has shown that other nodes have served without this one.
 func (t *Taker) hasSign() bool {
@@ -263,37 +274,62 @@ func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest, 
 		err = t.addTerms(request.GetClaim(), terms)
 	}
 	if err == nil {
-		err = t.askAll(ctx, site, plan, request, terms, true)
+		_, err = t.askAll(ctx, site, plan, request, terms, true)
 	}
 	if err != nil {
 		return redundancy.TakeOverResult{}, err
 	}
-	out := redundancy.TakeOverResult{Survivors: site.Names(plan.Survivors), Absent: site.Names(plan.Absent)}
-	if why := out.Decide(asked, request.GetClaim().GetDoubt(), t.o.Recovers()); why != "" {
+	claim := request.GetClaim()
+	out := redundancy.TakeOverResult{
+		Survivors: site.Names(plan.Survivors), Absent: site.Names(plan.Absent), Withholds: claim.GetMinority(),
+	}
+	if served := t.o.Served(); served != 0 {
+		out.Served = served - quorumLingers
+	}
+	if why := out.Decide(asked, claim.GetDoubt(), t.o.Level() >= feature.TakeOverRecovery); why != "" {
 		return redundancy.TakeOverResult{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
-	request.Claim.Lasting = request.GetClaim().GetLasting() || asked.ClosePools
-	request.Claim.Doubt = out.Doubt
+	claim.Lasting = claim.GetLasting() || asked.ClosePools
+	claim.Doubt = out.Doubt
+	claim.Credential = asked.Credential
 	if asked.ValidateOnly {
 		return out, nil
 	}
-	if err := t.askAll(ctx, site, plan, request, terms, false); err != nil {
-		return redundancy.TakeOverResult{}, err
+	newest, err := t.askAll(ctx, site, plan, request, terms, false)
+	if err == nil && claim.GetMinority() {
+		request.Leads = true
+		_, err = t.ask(ctx, newest, request, terms)
 	}
-	ctx, cancel := context.WithTimeout(ctx, armedFor)
-	defer cancel()
-	for !t.o.InTouch() { // Only real answers confirm a leader.
-		if !wallclock.Sleep(ctx, pollEvery) {
-			return redundancy.TakeOverResult{}, fmt.Errorf("%w: the survivors have elected no leader within %v: "+
-				"run dhcpctl cluster status, and repeat the command on this side only", storage.ErrRefused, armedFor)
-		}
+	if err == nil {
+		err = t.awaitLeader(ctx, claim)
+	}
+	if err != nil {
+		return redundancy.TakeOverResult{}, err
 	}
 	return out, nil
 }
 
+// awaitLeader waits until real answers confirm a leader.
+func (t *Taker) awaitLeader(ctx context.Context, claim *peerv1.TakeOverClaim) error {
+	patience := armedFor
+	if claim.GetMinority() {
+		patience = isolatedWithin
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for !t.o.InTouch() {
+		if !wallclock.Sleep(ctx, pollEvery) {
+			return fmt.Errorf("%w: the running nodes do not serve after %v: run dhcpctl status, and repeat the "+
+				"command on this side only", storage.ErrRefused, patience)
+		}
+	}
+	return nil
+}
+
 // addTerms adds terms to a new claim, or returns why they forbid the take-over.
 func (t *Taker) addTerms(claim *peerv1.TakeOverClaim, terms Terms) error {
-	if terms.Automatic { // A ticket proves that the other node has not served alone, whatever clients suggest.
+	// A ticket proves that the other node has not served alone, whatever clients suggest.
+	if terms.Automatic && !claim.GetMinority() {
 		claimant, _ := t.claimant()
 		claim.Doubt = t.o.Doubt(claimant != "")
 	}
@@ -332,38 +368,56 @@ func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
 	return t.o.Demote(ctx, id)
 }
 
-// askAll sends a request to the running members. The first round adds their claims to that of the request.
+// askAll sends a request to the running members, and returns the one with the newest log. The first round
+// adds their claims to that of the request.
 func (t *Taker) askAll(ctx context.Context, site *redundancy.Site, plan redundancy.TakeOver,
 	request *peerv1.TakeOverRequest, terms Terms, validateOnly bool,
-) (err error) {
+) (newest *storage.Node, err error) {
 	request.ValidateOnly = validateOnly
+	var newestEnd *peerv1.TakeOverClaim
 	for i := range site.Members {
-		var theirs *peerv1.TakeOverClaim
-		switch n := &site.Members[i].Node; {
-		case plan.Absent.Has(i):
-		case n.ID == t.o.Self:
-			theirs, err = t.join(ctx, request, terms)
-		default:
-			if theirs, err = t.o.Ask(ctx, n.ID, request); err != nil {
-				err = fmt.Errorf("%w: node %s does not agree: %s", storage.ErrRefused, n.Name, err.Error())
-			}
+		n := &site.Members[i].Node
+		if plan.Absent.Has(i) {
+			continue
 		}
+		theirs, err := t.ask(ctx, n, request, terms)
 		if err != nil {
-			return err
+			return nil, err
+		}
+		if order := compareLogs(theirs, newestEnd); newest == nil || order > 0 || order == 0 && newest.Witness {
+			newest, newestEnd = n, theirs
 		}
 		c := request.GetClaim()
-		c.Term, c.LogTerm = max(c.GetTerm(), theirs.GetTerm()), max(c.GetLogTerm(), theirs.GetLogTerm())
-		if validateOnly && site.Members[i].Node.ID != t.o.Self {
-			c.Doubt, c.Earlier = cmp.Or(c.GetDoubt(), theirs.GetDoubt()), cmp.Or(c.GetEarlier(), theirs.GetEarlier())
-			c.Lasting = c.GetLasting() || theirs.GetLasting()
-			for _, p := range theirs.GetPositions() {
-				if p.GetId() == string(site.Members[i].Node.ID) {
-					c.Positions = append(c.Positions, p)
-				}
-			}
+		c.Term = max(c.GetTerm(), theirs.GetTerm())
+		c.LogTerm = max(c.GetLogTerm(), theirs.GetLogTerm())
+		if validateOnly && n.ID != t.o.Self {
+			addClaim(c, theirs)
 		}
 	}
-	return nil
+	return newest, nil
+}
+
+// ask sends a request to one running member, and returns its own claim.
+func (t *Taker) ask(ctx context.Context, n *storage.Node, request *peerv1.TakeOverRequest, terms Terms,
+) (*peerv1.TakeOverClaim, error) {
+	if n.ID == t.o.Self {
+		return t.join(ctx, request, terms)
+	}
+	theirs, err := t.o.Ask(ctx, n.ID, request)
+	if err != nil {
+		return nil, fmt.Errorf("%w: node %s does not agree: %s", storage.ErrRefused, n.Name, err.Error())
+	}
+	return theirs, nil
+}
+
+// addClaim adds the claim of another survivor to c.
+func addClaim(c, theirs *peerv1.TakeOverClaim) {
+	c.Doubt = cmp.Or(c.GetDoubt(), theirs.GetDoubt())
+	c.Earlier = cmp.Or(c.GetEarlier(), theirs.GetEarlier())
+	c.Lasting = c.GetLasting() || theirs.GetLasting()
+	c.Minority = c.GetMinority() || theirs.GetMinority()
+	c.Committed = max(c.GetCommitted(), theirs.GetCommitted())
+	c.Positions = append(c.Positions, theirs.GetPositions()...)
 }
 
 // Join makes this node take part in a take-over, if it sees the cluster as the caller does. The claim is on
@@ -376,21 +430,24 @@ func (t *Taker) join(ctx context.Context, in *peerv1.TakeOverRequest, terms Term
 ) (*peerv1.TakeOverClaim, error) {
 	configuration := t.o.Configuration()
 	site, plan, own, err := t.plan(ctx)
+	minority := in.GetClaim().GetMinority() || plan.Minority && in.GetValidateOnly()
 	switch {
 	case err != nil:
 		return nil, err
-	case !slices.Equal(own.GetVoters(), in.GetVoters()),
+	case !minority && (plan.Minority || !slices.Equal(own.GetVoters(), in.GetVoters())),
 		!slices.Equal(own.GetClaim().GetAbsent(), in.GetClaim().GetAbsent()):
-		return nil, fmt.Errorf("%w: it sees other voters, or reaches other nodes: compare dhcpctl cluster status "+
-			"on both nodes", storage.ErrRefused)
+		return nil, fmt.Errorf("%w: it knows other members, or reaches other nodes: compare dhcpctl cluster "+
+			"status on both nodes", storage.ErrRefused)
 	case !terms.hold(): // A claim that leads to nothing could stop both nodes, if the other one takes over.
 		return nil, fmt.Errorf("%w: the ticket has changed or run out, or this node has just had a leader, or is "+
 			"leaving", storage.ErrRefused)
-	case terms.Holds != nil && !proto.Equal(in.GetClaim().GetPositions()[0], t.o.Position()):
+	case terms.Holds != nil && !minority && !proto.Equal(in.GetClaim().GetPositions()[0], t.o.Position()):
 		// The other node would take the claim for that of a node which has lost data, and stop.
 		return nil, fmt.Errorf("%w: the other node has answered meanwhile", storage.ErrRefused)
 	case in.GetValidateOnly():
 		return own.GetClaim(), nil
+	case minority:
+		return t.joinMinority(ctx, in)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -404,7 +461,7 @@ func (t *Taker) join(ctx context.Context, in *peerv1.TakeOverRequest, terms Term
 	case t.wake <- struct{}{}:
 	default:
 	}
-	t.o.Logger.Warn("taking over: this half of the voters continues alone",
+	t.o.Logger.Warn("taking over: the running nodes continue alone",
 		"absent", humanize.List(site.Names(plan.Absent), "and"), "pools_closed_because", in.GetClaim().GetDoubt(),
 		"automatic", terms.Automatic,
 		"remedy", "never take over on the absent nodes as well; they join again when they are back")
@@ -437,7 +494,8 @@ func (t *Taker) Run(ctx context.Context) error {
 		}
 		for _, n := range t.o.Others() {
 			if theirs, current := t.o.TakeOverStatusOf(n.ID); current {
-				t.Meet(n.ID, theirs)
+				t.Meet(n.ID, theirs, t.o.Calls(n.ID))
+				t.cover(ctx, n.ID, theirs)
 			}
 		}
 		now, saved := t.covered(), t.Saved()

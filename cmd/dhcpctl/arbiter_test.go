@@ -81,7 +81,7 @@ func TestViews_OfAPair(t *testing.T) {
 		},
 		"the loser": {
 			cutOff("n2"), `n2 has won the automatic take-over, and may be serving .* only if n2 is switched off`,
-			`quorum lost: n2 has won`, `cluster take-over|--restore`,
+			`quorum lost: n2 has won`, `--restore`,
 		},
 		"undecided": {cutOff(""), `take-over here only if n2 is switched off`, `quorum lost`, `loses no lease`},
 	} {

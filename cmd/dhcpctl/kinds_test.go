@@ -203,6 +203,7 @@ func causes() map[string]cause {
 		"node_not_responding": seen(func(st *membership.Status) {
 			st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
 		}),
+		"changes_set_aside":  seen(func(st *membership.Status) { st.SetAside = "the folder set-aside-1 has changes" }),
 		"data_folder_lost":   seen(func(st *membership.Status) { st.LostFolder = "/var/lib/port67" }),
 		"node_drained":       seen(func(st *membership.Status) { st.Members, st.Members[1].Node.Drained = st.Members[:2], true }),
 		"room_at_risk":       seen(func(st *membership.Status) { st.Members[0].Node.Room, st.Members[1].Node.Room = "east", "east" }),

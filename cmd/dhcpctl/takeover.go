@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,34 +54,31 @@ func warn(inv *invocation.Invocation, warnings []string) {
 	}
 }
 
-// clusterTakeOver returns the command that continues the cluster with half of its voters.
+// clusterTakeOver returns the command that continues the cluster with the running nodes.
 func clusterTakeOver(inv *invocation.Invocation) *cobra.Command {
 	request := &adminv1.TakeOverRequest{}
+	var probe bool
 	c := inv.Asks(&cobra.Command{
 		Use:   "take-over",
-		Short: "Continue after one of two nodes, or two of four, have failed",
-		Long: `Continue the service after exactly half of the voters have failed: one of two, or two of
-four. The absent nodes join again by themselves when they are back.
+		Short: "Continue with the running nodes after the quorum is lost",
+		Long: `Continue the service with the nodes that still run. Switch the other machines off first:
+if both sides serve, they can give one address to two clients. The absent nodes join
+again by themselves when they are back.
 
-If the survivors can prove that they have every lease, new clients are served at once.
-They cannot prove this if they have restarted, or if there is a sign that the absent
-nodes have served clients on their own. A recovery then begins, as after a restore:
-leases and reservations are served at once, and each pool opens to new clients when any
-lost leases have ended, or when the absent nodes are back with their data. The command
-prints when the pools open.
+If the running nodes cannot prove that they have every lease, a recovery begins. Known
+and reserved devices are served at once, and new devices wait until all lost leases have
+ended. The command then offers to serve new devices at once, after a ping. --yes does
+not answer that second question, but --probe does.
 
-A take-over does no harm if the absent nodes are cut off and have no quorum. But if they
-also serve on their own, the two sides can give one address to two clients, and all nodes
-stop serving when the sides reconnect. In a cluster of two, a node also serves on its own
-after the other has stopped cleanly. If you cannot rule out that the absent nodes served
-on their own before they failed, use --close-pools.
+If the absent nodes could make changes on their own, credentials other than yours and the
+labels of reservations wait for dhcpctl cluster recovery confirm.
 
 Two nodes with an arbiter take over by themselves, and this command asks the arbiter too.
-If the arbiter has chosen the other node, a recovery begins, and that node must stay
-switched off. If the arbiter does not decide, the command waits for up to 75 seconds,
-until the other node can no longer take over automatically. Then a recovery begins.`,
-		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over",
-		Args:    cli.Exactly(),
+If the arbiter does not decide, the command waits for up to 75 seconds, until the other
+node can no longer take over automatically.`,
+		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over\n" +
+			"  dhcpctl cluster take-over --yes --probe",
+		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			takeOver := func(validateOnly bool) (*adminv1.TakeOverResponse, error) {
 				request.ValidateOnly = validateOnly
@@ -102,13 +100,15 @@ until the other node can no longer take over automatically. Then a recovery begi
 					return err
 				}
 			}
-			return inv.Report(resp, "%s", takeOverResult(resp))
+			return reportTakeOver(inv, c, resp, probe)
 		},
 	})
+	c.Flags().BoolVar(&probe, "probe", false,
+		"if leases may be missing, serve new devices at once, after a ping; a sleeping device can lose its address")
 	c.Flags().BoolVar(&request.ClosePools, "close-pools", false,
 		"begin a recovery in any case, because the absent nodes may have served alone")
 	c.Flags().BoolVar(&request.AfterRestart, "after-restart", false,
-		"below feature level 6: state that no lease is missing, although this node cannot prove it")
+		"if the command asks for it: state that no lease is missing, although this node cannot prove it")
 	return c
 }
 
@@ -120,21 +120,17 @@ func describeWait(r *adminv1.TakeOverResponse) string {
 }
 
 func takeOverQuestion(r *adminv1.TakeOverResponse) string {
-	absent := humanize.List(r.GetAbsent(), "or")
-	question := fmt.Sprintf("Continue with %s, and without %s? ", humanize.List(r.GetSurvivors(), "and"),
-		humanize.List(r.GetAbsent(), "and"))
-	if r.GetDoubt() == "" {
-		return question + "That is safe only if nobody has run this command on " + absent + " since the " +
-			"failure, or will. If somebody may have run it, answer no, and use --close-pools. Are you sure?"
+	verb := humanize.Plural(len(r.GetAbsent()), "Is", "Are")
+	question := verb + " " + humanize.List(r.GetAbsent(), "and") + " switched off"
+	switch end := r.GetDataEndTime(); {
+	case r.GetDoubt() == "": // No recovery would cover the leases of an earlier take-over there.
+		return question + ", and has nobody taken over there?"
+	case r.GetAbsentHasWon():
+		return "The arbiter has chosen the other node, which serves all clients if it runs. " + question + "?"
+	case end != nil:
+		return "This node has all changes up to " + output.Clock(end) + ". " + question + "?"
 	}
-	question += "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no address from " +
-		"a pool for about twice its longest lease. That is safe if the clock here is right, and " + absent
-	if r.GetAbsentMayHaveWon() {
-		return question + " is switched off. If " + absent + " is running, answer no, and repair the connection " +
-			"between the nodes. Is " + absent + " switched off?"
-	}
-	return question + " does not serve alone from now on. If the disk here is from an older time, " + absent +
-		" may be doing so without any command, so switch it off if you cannot check it. Are you sure?"
+	return question + "?"
 }
 
 func takeOverResult(r *adminv1.TakeOverResponse) string {
@@ -142,23 +138,61 @@ func takeOverResult(r *adminv1.TakeOverResponse) string {
 	if r.GetDoubt() == "" {
 		return "the cluster continues with " + here + "; " + there + " will join again automatically"
 	}
-	absent := "if the only cause is a restart, start " + there + ": from feature level 7, that opens the pools"
-	switch {
-	case r.GetAbsentHasWon():
-		absent = "keep " + there + " switched off, because it serves alone whenever it runs without a connection " +
-			"to " + here + "; see \"Both sides have taken over\" in docs/operations/two-machines.md"
-	case r.GetAbsentMayHaveWon():
-		absent = "start " + there + " only when it can reach " + here + "; that opens the pools, unless " +
-			there + " has taken over or you have used --close-pools"
+	changes := "recent changes"
+	if end := r.GetDataEndTime(); end != nil {
+		changes = "changes that you made after " + output.Clock(end)
 	}
-	return "the cluster continues with " + here + ", and without " + there + "\n" +
-		"leases may be missing, because " + r.GetDoubt() + "\n" +
-		cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its longest lease") + "\n" +
-		"recent changes of reservations or settings may be missing too: repeat them now, because a reserved " +
-		"address is served at once, and longer leases need a longer recovery\n" +
-		absent + "\n" +
-		"if new clients cannot wait, run dhcpctl cluster recovery end --probe; a sleeping device may then lose " +
-		"its address"
+	lines := []string{
+		"the cluster continues with " + here + ", and serves its known devices",
+		"start " + there + " only with a connection to " + here + "; a node then joins again by itself",
+		"leases and changes may be missing, because " + r.GetDoubt() + ": repeat any " + changes,
+	}
+	if r.GetWithholds() {
+		lines = append(lines, "no credential works, not even admin.crt, unless you have used it for this command",
+			"boot settings that read labels are withheld",
+			"check them, and as root on a node, run dhcpctl cluster recovery confirm --credentials --labels")
+	} else if !r.GetAbsentHasWon() {
+		lines = append(lines, "without --close-pools, the pools open if "+there+" can return without newer leases")
+	}
+	recovery := cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its longest lease")
+	return strings.Join(append(lines, recovery), "\n")
+}
+
+// reportTakeOver prints the result of a take-over, and opens the pools if the operator accepts the risk.
+// --yes only states a fact, so it does not count as that answer.
+func reportTakeOver(inv *invocation.Invocation, c *cobra.Command, r *adminv1.TakeOverResponse, probe bool,
+) error {
+	const served = "all devices are served, and each IPv4 address is pinged before a new device gets it"
+	report := func() error { return inv.Report(r, "%s", takeOverResult(r)) }
+	openPools := func() error {
+		_, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.EndRecovery,
+			&adminv1.EndRecoveryRequest{Probe: true})
+		if err == nil {
+			r.Recovery = served
+		}
+		return err
+	}
+	switch {
+	case r.GetDoubt() == "" || inv.DryRun:
+		return report()
+	case probe:
+		err := openPools()
+		return cmp.Or(report(), err)
+	}
+	if err := report(); err != nil {
+		return err
+	}
+	accepted := !inv.Yes && inv.Confirm(c, "Serve new devices now? Each IPv4 address is pinged first, but a "+
+		"sleeping or IPv6 device whose lease is missing can lose its address.") == nil
+	if !accepted {
+		fmt.Fprintln(inv.Err, "if new devices cannot wait, run dhcpctl cluster recovery end --probe")
+		return nil
+	}
+	if err := openPools(); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(inv.Err, served)
+	return err
 }
 
 // clusterForgetOld returns the command that ends the search for old nodes.

@@ -46,7 +46,6 @@ func (d *devNode) host() node.Host {
 		Clients: func(o listen.Options) (node.ClientListener, error) { return d.site.Attach(d.index, o), nil },
 		Cluster: d.adapt, ListenTCP: listenTCP, Obstacles: node.NoObstacles, Version: version(),
 		NoDNSPort: true,
-		WayBack:   func(*node.Node) []string { return nil }, // The commands would end the simulation, and remove its data.
 	}
 }
 

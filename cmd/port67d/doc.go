@@ -10,7 +10,7 @@
 //	found.go await.go                           creating a cluster; waiting for the data folder
 //	withdrawn.go                                the list of what may have been withdrawn after a backup
 //	container.go                                the addresses of hosts in manifests
-//	rebuild.go                                  the commands that create a new cluster from this node's data
+//	oldfolder.go                                the data folder from which init restores
 //	nodefile.go settings.go yaml.go nearest.go  a node's local settings, from file, flags and environment
 //	ports.go                                    the check whether other programs have the ports
 //	paths.go unit.go                            the check whether the node, under its systemd unit, can use its paths

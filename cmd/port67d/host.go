@@ -19,7 +19,7 @@ import (
 func linuxHost() node.Host {
 	return node.Host{
 		Clients: listenForClients, Cluster: withProgram, ListenTCP: listenTCP, Obstacles: routes.Obstacles,
-		WayBack: wayBack, Version: version(),
+		Version: version(),
 	}
 }
 

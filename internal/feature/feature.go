@@ -243,4 +243,7 @@ const (
 	HardyPairs = 12
 	// OtherPorts keeps the InfiniBand ports of a machine apart, although they send one DUID.
 	OtherPorts = 12
+	// Minorities lets any running nodes take over. Earlier releases would follow such survivors with their own
+	// logs.
+	Minorities = 12
 )

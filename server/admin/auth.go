@@ -232,11 +232,15 @@ func (s *Server) identifyByCertificate(c api.Caller, cert *x509.Certificate) (ap
 	s.finder.NoteAdminCertificate(cert)
 	c.Way, c.Role, c.Name = "certificate", access.Administrator, name
 	var a access.Account
-	var known bool
+	var known, waits bool
 	s.opt.Cluster.Read(func(v storage.View) {
 		book := v.Accounts()
 		a, known = book.Account(c.Name)
+		waits = v.WaitingCredentials().HasAdminCertificate()
 	})
+	if waits {
+		return c, accounts.ErrUnconfirmed("certificate")
+	}
 	if !known {
 		return c, nil
 	}

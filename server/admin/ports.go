@@ -140,8 +140,6 @@ type Host interface {
 	Examine() (members.Examination, error)
 	// Outputs returns the result of the last write of each optional output, by name.
 	Outputs() map[string]error
-	// WayBack returns the commands that create a new cluster from this node's data.
-	WayBack() []string
 	// Leads reports whether this node leads, and so reads the reservation sources.
 	Leads() bool
 	// AskNode returns the result of Server.NodeReport on another node.

@@ -35,7 +35,6 @@ func (s *Server) newMembers() *members.Service {
 		Explainer:    o.DHCP,
 		Traffic:      o.DHCP.Traffic,
 		Examine:      o.Host.Examine,
-		WayBack:      o.Host.WayBack,
 		AskReport:    o.Host.AskReport,
 		Site:         o.Site,
 		Activity: &activity.Recorder{

@@ -17,8 +17,10 @@ func (b *Book) SetVersions(version uint64) {
 	}
 }
 
-// EndLogins ends all logins.
-func (b *Book) EndLogins() { b.end(func(t *Token) bool { return t.Session }) }
+// EndLogins ends all logins but the one with the hash kept.
+func (b *Book) EndLogins(kept [sha256.Size]byte) {
+	b.end(func(t *Token) bool { return t.Session && t.Hash != kept })
+}
 
 // KeepWithdrawn removes from b the rights and credentials that a later state of b lacks. It adds nothing,
 // because the later changes may be the reason for a restore. A deleted account stays, but is disabled.
@@ -76,6 +78,9 @@ func passwordKey(a *Account) [sha256.Size]byte {
 }
 func signOnKey(a *Account) [sha256.Size]byte { return sha256.Sum256([]byte("account " + a.Name)) }
 
+// AdminCertificate returns the hash that stands for admin.crt among credentials, because it is no token.
+func AdminCertificate() [sha256.Size]byte { return sha256.Sum256([]byte("admin.crt")) }
+
 func compareHashes(a, b [sha256.Size]byte) int { return bytes.Compare(a[:], b[:]) }
 
 // Credentials returns the credentials that give at least the role.
@@ -105,6 +110,16 @@ func (c Credentials) has(key [sha256.Size]byte) bool {
 	return found
 }
 
+// AllBut returns c with admin.crt, and without the credential that has the hash kept.
+func (c Credentials) AllBut(kept [sha256.Size]byte) Credentials {
+	all := append(slices.Clone(c), AdminCertificate())
+	slices.SortFunc(all, compareHashes)
+	return slices.DeleteFunc(all, func(hash [sha256.Size]byte) bool { return hash == kept })
+}
+
+// HasAdminCertificate reports whether admin.crt is in c.
+func (c Credentials) HasAdminCertificate() bool { return c.has(AdminCertificate()) }
+
 // HasToken reports whether t is in c.
 func (c Credentials) HasToken(t *Token) bool { return c.has(t.Hash) }
 
@@ -117,6 +132,9 @@ func (c Credentials) HasSignOn(a *Account) bool { return c.has(signOnKey(a)) }
 // Describe lists the credentials of the enabled accounts of b, with one text for each account. inside has
 // those that are in c, and outside has all others.
 func (c Credentials) Describe(b *Book) (inside, outside []string) {
+	if c.HasAdminCertificate() {
+		inside = append(inside, "admin.crt")
+	}
 	for i := range b.accounts {
 		a := &b.accounts[i]
 		if a.Disabled {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	journalDir = "journal"
+	// JournalDir is the folder of the lease history in a data folder.
+	JournalDir = "journal"
 	// journalPendingMax is the maximum number of bytes that wait in memory for a slow disk; further frames
 	// are lost. journalWake is the number of waiting bytes at which the writer is woken.
 	journalPendingMax = 8 << 20
@@ -95,8 +96,8 @@ type Segment struct {
 // Journal opens or creates the folder's journal, which keeps at most limit bytes. A torn end after a crash is
 // cut off. Its entries are still in the log, because the journal is flushed before the log is trimmed.
 func (f *Folder) Journal(limit int64) (*Journal, error) {
-	f.made(journalDir)
-	j := &Journal{dir: f.Path(journalDir), limit: limit, wake: make(chan struct{}, 1)}
+	f.made(JournalDir)
+	j := &Journal{dir: f.Path(JournalDir), limit: limit, wake: make(chan struct{}, 1)}
 	if err := os.Mkdir(j.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("data folder %s: journal: %w", f.dir, err)
 	}

@@ -33,7 +33,7 @@ func (f *Folder) Replace(old string, files map[string][]byte, aside ...string) e
 // replace implements Replace. before is called before each change on the disk, so that tests can simulate a
 // power cut.
 func (f *Folder) replace(old string, files map[string][]byte, aside []string, before func() error) error {
-	lines := append([]string{asidePrefix + old, logFile, segmentsDir, stableFile, snapshotsDir}, aside...)
+	lines := append([]string{AsideName(old), logFile, segmentsDir, stableFile, snapshotsDir}, aside...)
 	for name := range files {
 		if slices.Contains(lines, name) || name == asideList {
 			return fmt.Errorf("data folder %s: %s: cannot be both set aside and written", f.dir, name)
@@ -53,6 +53,9 @@ func (f *Folder) replace(old string, files map[string][]byte, aside []string, be
 		f.sync)
 	return f.inSteps(steps, before)
 }
+
+// AsideName returns the folder in which Replace sets aside the data of the node old.
+func AsideName(old string) string { return asidePrefix + old }
 
 // finishReplace completes a Replace. before has the same meaning as in replace.
 func (f *Folder) finishReplace(before func() error) error {

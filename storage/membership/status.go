@@ -57,6 +57,10 @@ type Status struct {
 	ServedWithoutQuorum int
 	// Doubt is the reason why a take-over by this node would begin a recovery, or be refused; empty: none.
 	Doubt string
+	// Obstacle says why the running nodes cannot take over although the quorum is lost, and what to do.
+	Obstacle string
+	// SetAside describes a folder with changes that the cluster lacks since a take-over; empty: there is none.
+	SetAside string
 	// Arbiter says whether a node can take over by itself.
 	Arbiter Arbiter
 	// Yields is true if there are two voters, and each gives up its vote when it stops cleanly.

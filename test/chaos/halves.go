@@ -121,7 +121,7 @@ func (p *pair) outages(ctx context.Context) error {
 			return p.served(ctx, late, 2, patience)
 		},
 		func() error {
-			if !strings.Contains(second.Log(), "without leases that only this node has") {
+			if !strings.Contains(second.Log(), "continues without the data of this node") {
 				return fmt.Errorf("%s has not reported that %s lacks its leases", second.Name, first.Name)
 			}
 			return nil

@@ -322,7 +322,7 @@ func TestArbiter_WinnerDies(t *testing.T) {
 	s.staysOut(loser)
 	s.renews(loser)
 	o := s.at(loser)
-	o.finds(o.types("dhcpctl cluster take-over"), `(leases may be missing, because n\d has won)`)
+	o.finds(o.types("dhcpctl cluster take-over"), `(may be missing, because n\d has won)`)
 	s.staysOut(loser)
 	if said := o.sees("dhcpctl status", `(?s).*serves too unless it is switched off.*`); strings.Contains(said, "took over") {
 		t.Errorf("the status names an earlier take-over:\n%s", said)
@@ -341,7 +341,7 @@ func TestArbiter_PersonTakesOver(t *testing.T) {
 	began := time.Now()
 	<-time.After(4 * time.Second)
 	o := s.at(here)
-	o.finds(o.types("dhcpctl cluster take-over"), `(leases may be missing, because the arbiter)`)
+	o.finds(o.types("dhcpctl cluster take-over"), `(may be missing, because the arbiter)`)
 	if took := time.Since(began); took < time.Minute {
 		t.Errorf("the take-over came %v after the cut, while n%d could still win", took, other)
 	}

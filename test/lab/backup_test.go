@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -117,8 +116,8 @@ func TestBackup_P1_EverythingIsLost(t *testing.T) {
 	r.steady(1)
 }
 
-// TestBackup_FromTheSurvivor permanently kills two of three nodes, and runs the commands that doctor
-// recommends on the survivor. The survivor continues as a new cluster that knows all leases, another node
+// TestBackup_FromTheSurvivor permanently kills two of three nodes, and restores from the data
+// folder of the third. That node continues as a new cluster that knows all leases, another node
 // joins it, and new clients get addresses that do not answer a probe.
 func TestBackup_FromTheSurvivor(t *testing.T) {
 	r := newRig(t, Options{Config: shortLeases}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
@@ -128,45 +127,16 @@ func TestBackup_FromTheSurvivor(t *testing.T) {
 		r.must(r.Node(i).Kill())
 		r.must(os.RemoveAll(r.Node(i).Data()))
 	}
-	n1 := r.Node(1)
-	var way []string
-	for tries := 0; len(way) == 0; tries++ {
-		var s struct {
-			RebuildCommands []string `json:"rebuild_commands"`
-		}
-		out, err := r.Ctl(t.Context(), 1, "cluster", "status", "-o", "json")
-		r.must(err)
-		r.must(json.Unmarshal([]byte(out), &s))
-		if way = s.RebuildCommands; tries == 60 {
-			t.Fatal("the survivor says no way back")
-		}
-		r.pass(time.Second)
-	}
-	for _, args := range [][]string{{"doctor"}, {"config", "rollback", "1", "--yes"}} {
-		out, err := r.Ctl(t.Context(), 1, args...)
-		if said := out + fmt.Sprint(err); !strings.Contains(said, "\n    "+strings.Join(way, "\n    ")+"\n") {
-			t.Errorf("%v does not say the way back:\n%s", args, said)
-		}
-	}
-	start := way[len(way)-1]
-	if want := r.opts.Daemon + " run --node " + n1.NodeFile(); start != want {
-		t.Errorf("the node is started by %q, want %q", start, want)
-	}
-	for _, line := range way[:len(way)-1] {
-		out, err := n1.Exec(t.Context(), "sh", "-c", "PATH="+filepath.Dir(r.opts.Daemon)+":$PATH\n"+line)
-		t.Logf("# %s\n%s", line, out)
-		r.must(err)
-	}
-	r.must(n1.Start())
+	n1, before := r.at(1), r.claims()
+	restored := n1.types(n1.page("port67d init --restore"))
 	r.must(r.WaitServing(t.Context(), 1))
-	r.must(r.Grow(t.Context(), 2))
-	r.renewed(old, 100)
+	r.at(2).joins(n1.types(n1.finds(restored, `(dhcpctl .*token) +# for each additional node`)))
+	r.renewAll(old, before)
 	// All addresses of the pool are local on the clients' host. If the host answered the probes, one node
 	// would take an address out of service while the other node offers it.
 	_, err := r.host.Exec(t.Context(), "sh", "-c", "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
 	r.must(err)
-	_, err = r.Ctl(t.Context(), 1, "cluster", "recovery", "end", "--probe", "--yes")
-	r.must(err)
+	n1.types(n1.finds(restored, `If they cannot wait: (.*)`))
 	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)
 }
 

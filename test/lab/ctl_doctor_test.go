@@ -84,7 +84,7 @@ func TestDoctorCommand(t *testing.T) {
 	p.finds(3, "interfaces", "interface eth0 is down", "ip link set eth0 up")
 	p.finds(1, "cluster", "node n3 is not responding: no contact for", "dhcpctl cluster remove n3")
 	p.must(n2.Kill())
-	p.finds(1, "cluster", "the quorum is lost", "start nodes until a majority is running")
+	p.finds(1, "cluster", "the quorum is lost", "run: dhcpctl cluster take-over")
 	p.must(n1.Kill())
 	p.finds(1, "port", "UDP port 67 is not in use: no DHCP server runs", "systemctl start port67;")
 	defer p.otherServer(n1.Host, "10.67.9.1").Kill()

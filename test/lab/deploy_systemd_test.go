@@ -138,7 +138,7 @@ func TestEmergency_Systemd(t *testing.T) {
 	r.must(r.WaitVoters(t.Context(), 2, 2))
 	r.must(second.node.Kill())
 	o.types("systemctl restart port67")
-	takeOver := o.sees("dhcpctl cluster status", `(dhcpctl cluster take-over) on this side`) + " --yes"
+	takeOver := o.sees("dhcpctl cluster status", takeOverAdvice) + " --yes"
 	end := o.finds(o.types(takeOver), `run (dhcpctl cluster recovery end --probe)`)
 	intact(before)
 	o.types(end + " --yes")
@@ -150,11 +150,16 @@ func TestEmergency_Systemd(t *testing.T) {
 	r.must(r.WaitVoters(t.Context(), 2, 3))
 	r.must(errors.Join(second.node.Kill(), third.node.Kill()))
 	o.types("systemctl restart port67")
-	commands := indented(o.sees("dhcpctl cluster status", `systemctl stop port67`), 4)
-	o.types(commands)
+	o.sees("dhcpctl status", takeOverAdvice)
+	o.types(o.page("take-over"))
+	o.types(o.sees(showFile(t, "docs/operations/emergency.md"), "`(dhcpctl cluster recovery confirm .*?)`"))
 	intact(before)
+	second.rejoinsByItself(o, 2)
+	third.rejoinsByItself(o, 3)
+	intact(before)
+	r.must(errors.Join(second.node.Kill(), third.node.Kill()))
 
-	t.Log("The commands of the page restore the data folder again.")
+	t.Log("The commands of the page restore the data folder.")
 	o.types(o.page("port67d init --restore"))
 	intact(before)
 

@@ -73,8 +73,11 @@ func (r *rig) renewAll(crowd *load.Crowd, before map[string]load.Claim) {
 	}))
 }
 
-// TestEmergency_PowerCut is the drill: three nodes lose power while clients come, and only one disk survives. The
-// cluster is too young for a snapshot. The operator types what the survivor prints, and no client loses its address.
+// TestEmergency_PowerCut is the drill: three nodes lose power while clients come, and only one
+// machine starts. The cluster is too young for a snapshot. The operator types what the survivor prints, and no
+// client loses its address.
+//
+//lab:quick
 func TestEmergency_PowerCut(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	n1, n2, n3 := r.at(1), r.at(2), r.at(3)
@@ -85,30 +88,22 @@ func TestEmergency_PowerCut(t *testing.T) {
 	r.must(errors.Join(n2.node.Kill(), n1.node.Kill(), n3.node.Kill(), os.RemoveAll(n1.node.Data())))
 
 	r.must(n2.node.Start())
-	commands := indented(n2.sees("dhcpctl cluster status", "The quorum is lost: "), 4)
-	token := n2.sees("dhcpctl cluster status", `empty data folders: (dhcpctl[a-z ]+)\.`)
-	n2.admitsItsUnappliedLog(commands)
+	command := n2.sees("dhcpctl status", takeOverAdvice)
+	n2.finds(n2.page("take-over"), `^(`+command+`)\n`)
+	n2.admitsItsUnappliedLog(command)
 	before := r.claims()
-	restored := n2.types(commands)
+	said := n2.types(command)
 	r.stillHas(2, onDisk)
-
-	// Typed a second time, the commands that change data fail.
-	for line := range strings.Lines(commands) {
-		if strings.HasPrefix(line, "mkdir") || strings.Contains(line, " init ") {
-			if _, err := n2.try(line); err == nil {
-				t.Errorf("%s succeeds a second time", line)
-			}
-		}
+	if _, err := n2.try(command + " --yes"); err == nil {
+		t.Errorf("%s succeeds a second time", command)
 	}
+	n2.types(n2.finds(said, `as root on a node, run (.*)`))
 
-	// The disk of n3 turns up again. That node must neither serve clients nor disturb the new cluster.
-	r.must(n3.node.Start())
-	n3.sees("dhcpctl cluster status", "belongs to a cluster that was replaced")
+	// The machine of n3 starts again, and n1 is replaced.
+	n3.rejoinsByItself(n2, 2)
 	r.renewAll(crowd, before)
-	r.must(n3.node.Kill())
-	n3.moveDataAside()
-	n1.joins(n2.types(token))
-	n3.joins(n2.types(n2.finds(restored, `(dhcpctl .*token) +# for each additional node`)))
+	n2.types("dhcpctl cluster remove n1")
+	n1.joins(n2.types("dhcpctl cluster token"))
 	for _, o := range []operator{n2, n3} {
 		o.sees("dhcpctl events --after 0 --kind lease --count 1", `lease +10\.70\.`)
 	}
@@ -116,7 +111,7 @@ func TestEmergency_PowerCut(t *testing.T) {
 	// The host of the clients has all addresses of the pool, and must not answer probes for free ones.
 	_, err := r.host.Exec(t.Context(), "sh", "-c", "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
 	r.must(err)
-	end := n2.finds(restored, `If they cannot wait: (.*)`)
+	end := n2.finds(said, `if new devices cannot wait, run (.*)`)
 	n2.sees("dhcpctl doctor", `cannot wait: `+regexp.QuoteMeta(end)+`\n`)
 	n2.sees(showFile(t, "docs/operations/emergency.md"), regexp.QuoteMeta(end))
 	n2.types(end)
@@ -132,9 +127,9 @@ func TestEmergency_PowerCut(t *testing.T) {
 	t.Logf("FIGURE %d clients have compared their addresses before and after the power cut", len(before))
 }
 
-// admitsItsUnappliedLog checks a node that has restarted without a quorum: it prints the same commands everywhere,
+// admitsItsUnappliedLog checks a node that has restarted without a quorum: it names the same command everywhere,
 // never claims that there is no configuration, and creates no backup.
-func (o operator) admitsItsUnappliedLog(commands string) {
+func (o operator) admitsItsUnappliedLog(command string) {
 	o.t.Helper()
 	ready, _ := o.node.get(o.t.Context(), o.node.MetricsURL()+"/readyz") // The node is not ready.
 	outputs := map[string]string{"/readyz": ready}
@@ -144,8 +139,9 @@ func (o operator) admitsItsUnappliedLog(commands string) {
 		"dhcpctl explain --hardware 02:67:00:00:00:09 --link 10.70.0.0/16",
 		"echo secret >key; dhcpctl backup create stale.backup --stale --passphrase-file key",
 	} {
-		if outputs[line], _ = o.try(line); indented(outputs[line], 4) != commands {
-			o.t.Errorf("%s does not print the commands:\n%s", line, outputs[line])
+		outputs[line], _ = o.try(line)
+		if !strings.Contains(outputs[line], command) {
+			o.t.Errorf("%s does not name the command:\n%s", line, outputs[line])
 		}
 	}
 	outputs["subnet list"], _ = o.try("dhcpctl subnet list --stale")
@@ -188,7 +184,7 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 
 	t.Log("Two nodes are down, and one of them starts again.")
 	r.must(errors.Join(n2.node.Kill(), n3.node.Kill()))
-	n1.sees("dhcpctl doctor", "start nodes until a majority is running")
+	n1.sees("dhcpctl doctor", `start n\d and n\d, or repair the network`)
 	start := n3.sees("dhcpctl doctor", `start port67d: (systemctl start port67)`)
 	if page := n3.page("^systemctl start"); page != start+"\n" {
 		t.Errorf("doctor says %q, and the page %q", start, page)

@@ -247,7 +247,7 @@ func TestLayout_TwoMachines(t *testing.T) {
 	r := newLayout(t, "room: east", "room: west")
 	r.served("two machines", servedWithin)
 	r.says(1, "cluster status", `two nodes +after a failure, run dhcpctl cluster take-over .* add a witness`)
-	r.says(1, "cluster take-over --yes", `2 of 2 voters answer`)
+	r.says(1, "cluster take-over --yes", `serves with a majority`)
 	identity := func(i int) (s struct {
 		Cluster string `json:"cluster_id"`
 		Nodes   []struct{ ID string }
@@ -261,7 +261,7 @@ func TestLayout_TwoMachines(t *testing.T) {
 	before, leases := identity(1), 2
 	takeOver := func(what string, here int, comeBack func()) {
 		r.says(here, "cluster status -o json", `"can_take_over": +true`)
-		r.says(here, "doctor", `run dhcpctl cluster take-over on this side only`)
+		r.says(here, "doctor", takeOverAdvice)
 		began := time.Now()
 		_, err := r.Ctl(t.Context(), here, "cluster", "take-over", "--yes")
 		r.must(err)
@@ -302,8 +302,8 @@ func TestLayout_TwoMachines(t *testing.T) {
 		r.says(i, "cluster take-over --yes", `the cluster continues with`)
 	}
 	r.must(r.Heal(t.Context(), 2))
-	for i := 1; i <= 2; i++ {
-		r.says(i, "check cluster", `^DHCP CRITICAL`)
-		r.says(i, "doctor", `does not serve: both sides have taken over`)
+	for i := 1; i <= 2; i++ { // One side continues, and covers the leases of the other.
+		r.must(r.WaitVoters(t.Context(), i, 2))
+		r.says(i, "cluster status", `after a take-over, clients keep their addresses`)
 	}
 }

@@ -21,6 +21,7 @@ var harmless = []struct{ why, names string }{
 	{"its extras only go into the reply, or back to a program", "ChangeReservations.Changes.Record.Extras"},
 	{"a ticket only decides about a take-over, and test/stories plays arbiters on real nodes", "SetTicket"},
 	{"only a take-over commits it, and test/stories plays take-overs on real nodes", "BeginRecovery"},
+	{"it only lifts a wait after a take-over, which test/stories plays", "ReplaceNode.Outdone"},
 	{"it only decides what ends a drain, which test/stories plays on real nodes", "DrainNode.Cause"},
 	{"the leader acts on it with forced deletions, which test/stories plays", "setting:identity.old-device-gone"},
 	{"certificates decide who is a node, not what a node does", "ChangeAuthority"},

@@ -35,7 +35,7 @@ type process struct {
 func (p *process) host() node.Host {
 	return node.Host{
 		Clients: p.attach, Cluster: p.adapt, ListenTCP: p.listenForOperators, Obstacles: node.NoObstacles,
-		WayBack: func(*node.Node) []string { return nil }, Version: version,
+		Version: version,
 	}
 }
 

@@ -38,7 +38,6 @@ type adminHost struct{ n *Node }
 
 func (h adminHost) Examine() (members.Examination, error) { return h.n.examine() }
 func (h adminHost) Outputs() map[string]error             { return h.n.outputs() }
-func (h adminHost) WayBack() []string                     { return h.n.host.WayBack(h.n) }
 func (h adminHost) Leads() bool                           { return h.n.cluster.Leads() }
 func (h adminHost) CheckKey(key zone.Key) error           { return checkKey(key) }
 func (h adminHost) Denied()                               { h.n.counts.Denied() }

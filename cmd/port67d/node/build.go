@@ -311,6 +311,7 @@ func (n *Node) newLeaseLog() *leaselog.Log {
 		Keep:    s.LeaseLogDays,
 		Node:    s.Name,
 		Cluster: n.cluster.ClusterID(),
+		Begins:  n.cluster.HistoryBegins(),
 		After:   n.eventsForLeaseLog,
 		Logger:  n.log,
 	})

@@ -22,8 +22,6 @@ type Host struct {
 	ListenTCP func(network, address string) (net.Listener, error)
 	// Obstacles returns coverage.Host.Obstacle for the current routes.
 	Obstacles func() func(from, to netip.Addr, vrf int) (why string, gateway bool)
-	// WayBack returns the commands that create a new cluster from the node's data, or nil.
-	WayBack func(*Node) []string
 	// NoDNSPort keeps port 53 closed, because the addresses of Clients do not belong to this machine.
 	NoDNSPort bool
 	Version   string

@@ -469,8 +469,8 @@ type GetStatusResponse struct {
 	Devices *DeviceCounts `protobuf:"bytes,50,opt,name=devices,proto3" json:"devices,omitempty"`
 	// unserved lists the interfaces on which the answering node should serve clients but does not.
 	Unserved []*ServedInterface `protobuf:"bytes,30,rep,name=unserved,proto3" json:"unserved,omitempty"`
-	// rebuild_commands are the commands that create a new cluster from this node's data if the other nodes are
-	// permanently lost. Run the commands as root on this node. The field is set only while the quorum is lost.
+	// rebuild_commands holds the command that brings the service back if the other nodes are switched off. Run
+	// it as root on this node. The field is set only with can_take_over.
 	RebuildCommands []string `protobuf:"bytes,33,rep,name=rebuild_commands,json=rebuildCommands,proto3" json:"rebuild_commands,omitempty"`
 	// way_back is the former name of rebuild_commands. dhcpctl 1.1.0 reads it.
 	WayBack []string `protobuf:"bytes,31,rep,name=way_back,json=wayBack,proto3" json:"way_back,omitempty"`
@@ -486,8 +486,10 @@ type GetStatusResponse struct {
 	// unjudged_subnets are the subnets that losses does not cover, because no node is attached to their link or
 	// has received a broadcast from there.
 	UnjudgedSubnets []string `protobuf:"bytes,47,rep,name=unjudged_subnets,json=unjudgedSubnets,proto3" json:"unjudged_subnets,omitempty"`
-	// can_take_over is true if the quorum is lost, and the running nodes are enough for TakeOver.
+	// can_take_over is true if the quorum is lost, and the running nodes can continue with TakeOver.
 	CanTakeOver bool `protobuf:"varint,48,opt,name=can_take_over,json=canTakeOver,proto3" json:"can_take_over,omitempty"`
+	// take_over_obstacle says why the running nodes cannot take over although the quorum is lost, and what to do.
+	TakeOverObstacle string `protobuf:"bytes,69,opt,name=take_over_obstacle,json=takeOverObstacle,proto3" json:"take_over_obstacle,omitempty"`
 	// take_over_doubt is the reason why the answering node cannot prove that it has every lease. It is set only
 	// while the quorum is lost.
 	TakeOverDoubt string `protobuf:"bytes,51,opt,name=take_over_doubt,json=takeOverDoubt,proto3" json:"take_over_doubt,omitempty"`
@@ -802,6 +804,13 @@ func (x *GetStatusResponse) GetCanTakeOver() bool {
 		return x.CanTakeOver
 	}
 	return false
+}
+
+func (x *GetStatusResponse) GetTakeOverObstacle() string {
+	if x != nil {
+		return x.TakeOverObstacle
+	}
+	return ""
 }
 
 func (x *GetStatusResponse) GetTakeOverDoubt() string {
@@ -1529,8 +1538,13 @@ type TakeOverResponse struct {
 	// absent_has_won is also true if the arbiter confirms it. In both cases, a recovery begins.
 	AbsentMayHaveWon bool `protobuf:"varint,16,opt,name=absent_may_have_won,json=absentMayHaveWon,proto3" json:"absent_may_have_won,omitempty"`
 	AbsentHasWon     bool `protobuf:"varint,17,opt,name=absent_has_won,json=absentHasWon,proto3" json:"absent_has_won,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// withholds is true if credentials and labels wait for ConfirmRestore, as after a restore. The credential of
+	// the caller keeps working.
+	Withholds bool `protobuf:"varint,18,opt,name=withholds,proto3" json:"withholds,omitempty"`
+	// data_end_time is a time up to which the answering node certainly had every change. It may be unknown.
+	DataEndTime   *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=data_end_time,json=dataEndTime,proto3" json:"data_end_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TakeOverResponse) Reset() {
@@ -1610,6 +1624,20 @@ func (x *TakeOverResponse) GetAbsentHasWon() bool {
 		return x.AbsentHasWon
 	}
 	return false
+}
+
+func (x *TakeOverResponse) GetWithholds() bool {
+	if x != nil {
+		return x.Withholds
+	}
+	return false
+}
+
+func (x *TakeOverResponse) GetDataEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DataEndTime
+	}
+	return nil
 }
 
 // SharedAddress describes an address that several machines use at the same time, or a group of such addresses.
@@ -4920,7 +4948,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\t_answered\"R\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
 	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\x12!\n" +
-	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\x89\x0f\n" +
+	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\xb7\x0f\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4963,7 +4991,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x10shared_addresses\x18- \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddresses\x12-\n" +
 	"\x06losses\x18. \x03(\v2\x15.port67.admin.v1.LossR\x06losses\x12)\n" +
 	"\x10unjudged_subnets\x18/ \x03(\tR\x0funjudgedSubnets\x12\"\n" +
-	"\rcan_take_over\x180 \x01(\bR\vcanTakeOver\x12&\n" +
+	"\rcan_take_over\x180 \x01(\bR\vcanTakeOver\x12,\n" +
+	"\x12take_over_obstacle\x18E \x01(\tR\x10takeOverObstacle\x12&\n" +
 	"\x0ftake_over_doubt\x183 \x01(\tR\rtakeOverDoubt\x12\x1b\n" +
 	"\told_nodes\x184 \x03(\tR\boldNodes\x126\n" +
 	"\vclean_stops\x185 \x03(\v2\x15.port67.admin.v1.LossR\n" +
@@ -5023,7 +5052,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\x12#\n" +
 	"\rafter_restart\x18\x02 \x01(\bR\fafterRestart\x12\x1f\n" +
 	"\vclose_pools\x18\x03 \x01(\bR\n" +
-	"closePools\"\xfe\x01\n" +
+	"closePools\"\xdc\x02\n" +
 	"\x10TakeOverResponse\x12\x1c\n" +
 	"\tsurvivors\x18\x01 \x03(\tR\tsurvivors\x12\x16\n" +
 	"\x06absent\x18\x02 \x03(\tR\x06absent\x12\x14\n" +
@@ -5031,7 +5060,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\brecovery\x18\x04 \x01(\tR\brecovery\x12-\n" +
 	"\x04wait\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12-\n" +
 	"\x13absent_may_have_won\x18\x10 \x01(\bR\x10absentMayHaveWon\x12$\n" +
-	"\x0eabsent_has_won\x18\x11 \x01(\bR\fabsentHasWon\"\x7f\n" +
+	"\x0eabsent_has_won\x18\x11 \x01(\bR\fabsentHasWon\x12\x1c\n" +
+	"\twithholds\x18\x12 \x01(\bR\twithholds\x12>\n" +
+	"\rdata_end_time\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\vdataEndTime\"\x7f\n" +
 	"\rSharedAddress\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
@@ -5418,99 +5449,100 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	71, // 19: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
 	72, // 20: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
 	71, // 21: port67.admin.v1.TakeOverResponse.wait:type_name -> google.protobuf.Duration
-	71, // 22: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
-	2,  // 23: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
-	2,  // 24: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
-	24, // 25: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	72, // 26: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	72, // 27: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	72, // 28: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
-	41, // 29: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	71, // 30: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	72, // 31: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
-	16, // 32: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	72, // 33: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
-	17, // 34: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
-	17, // 35: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
-	67, // 36: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	72, // 37: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
-	29, // 38: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
-	29, // 39: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	29, // 40: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	40, // 41: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	2,  // 42: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 43: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 44: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 45: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	71, // 46: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	72, // 47: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	71, // 48: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	64, // 49: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
-	2,  // 50: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	69, // 51: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	71, // 52: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
-	70, // 53: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
-	68, // 54: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
-	68, // 55: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
-	3,  // 56: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	18, // 57: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	20, // 58: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	42, // 59: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	44, // 60: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	46, // 61: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	48, // 62: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	13, // 63: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
-	8,  // 64: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
-	11, // 65: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
-	50, // 66: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	27, // 67: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
-	30, // 68: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
-	32, // 69: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
-	34, // 70: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
-	52, // 71: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	54, // 72: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	56, // 73: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
-	58, // 74: port67.admin.v1.ClusterService.ConfirmRestore:input_type -> port67.admin.v1.ConfirmRestoreRequest
-	60, // 75: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	62, // 76: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	65, // 77: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	36, // 78: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	22, // 79: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	25, // 80: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	38, // 81: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	74, // 82: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 83: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	19, // 84: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	21, // 85: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	43, // 86: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	45, // 87: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	47, // 88: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	49, // 89: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	14, // 90: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	9,  // 91: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	12, // 92: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	51, // 93: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	28, // 94: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	31, // 95: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	33, // 96: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	35, // 97: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	53, // 98: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	55, // 99: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	57, // 100: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
-	59, // 101: port67.admin.v1.ClusterService.ConfirmRestore:output_type -> port67.admin.v1.ConfirmRestoreResponse
-	61, // 102: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	63, // 103: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	66, // 104: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	37, // 105: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	23, // 106: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	26, // 107: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	39, // 108: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	75, // 109: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	83, // [83:110] is the sub-list for method output_type
-	56, // [56:83] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	72, // 22: port67.admin.v1.TakeOverResponse.data_end_time:type_name -> google.protobuf.Timestamp
+	71, // 23: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	2,  // 24: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
+	2,  // 25: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
+	24, // 26: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
+	72, // 27: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	72, // 28: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	72, // 29: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	41, // 30: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
+	71, // 31: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	72, // 32: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	16, // 33: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	72, // 34: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
+	17, // 35: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
+	17, // 36: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
+	67, // 37: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
+	72, // 38: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	29, // 39: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
+	29, // 40: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	29, // 41: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	40, // 42: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 43: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 44: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 45: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 46: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	71, // 47: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	72, // 48: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	71, // 49: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	64, // 50: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
+	2,  // 51: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
+	69, // 52: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	71, // 53: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
+	70, // 54: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
+	68, // 55: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
+	68, // 56: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
+	3,  // 57: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	18, // 58: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	20, // 59: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	42, // 60: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	44, // 61: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	46, // 62: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	48, // 63: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	13, // 64: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	8,  // 65: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	11, // 66: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	50, // 67: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	27, // 68: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
+	30, // 69: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
+	32, // 70: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
+	34, // 71: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
+	52, // 72: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	54, // 73: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	56, // 74: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
+	58, // 75: port67.admin.v1.ClusterService.ConfirmRestore:input_type -> port67.admin.v1.ConfirmRestoreRequest
+	60, // 76: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	62, // 77: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	65, // 78: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	36, // 79: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	22, // 80: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	25, // 81: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	38, // 82: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	74, // 83: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 84: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	19, // 85: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	21, // 86: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	43, // 87: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	45, // 88: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	47, // 89: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	49, // 90: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	14, // 91: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	9,  // 92: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	12, // 93: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	51, // 94: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	28, // 95: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	31, // 96: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	33, // 97: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	35, // 98: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	53, // 99: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	55, // 100: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	57, // 101: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
+	59, // 102: port67.admin.v1.ClusterService.ConfirmRestore:output_type -> port67.admin.v1.ConfirmRestoreResponse
+	61, // 103: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	63, // 104: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	66, // 105: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	37, // 106: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	23, // 107: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	26, // 108: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	39, // 109: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	75, // 110: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	84, // [84:111] is the sub-list for method output_type
+	57, // [57:84] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }

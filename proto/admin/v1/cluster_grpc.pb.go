@@ -67,11 +67,11 @@ type ClusterServiceClient interface {
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
 	// TransferLeadership transfers leadership to the given node, or to the best suited follower.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
-	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
-	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
-	// recovery begins, which closes pools to new clients as after a restore. Never call TakeOver while the
-	// other half of the voters serves clients on its own. The call needs no quorum. If an arbiter is configured
-	// but does not decide which half continues, the call lasts up to 75 s longer.
+	// TakeOver continues the service with the running nodes after the quorum is lost. The absent nodes join
+	// again when they are back. If the running nodes cannot prove that they have every lease, a recovery
+	// begins, which closes pools to new clients as after a restore. Never call TakeOver while the absent nodes
+	// serve clients on their own. The call needs no quorum. If an arbiter is configured but does not decide
+	// which node continues, the call lasts up to 75 s longer.
 	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverResponse, error)
 	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the
 	// last seven days. Each entry also names the nodes that receive these broadcasts.
@@ -436,11 +436,11 @@ type ClusterServiceServer interface {
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
 	// TransferLeadership transfers leadership to the given node, or to the best suited follower.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
-	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
-	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
-	// recovery begins, which closes pools to new clients as after a restore. Never call TakeOver while the
-	// other half of the voters serves clients on its own. The call needs no quorum. If an arbiter is configured
-	// but does not decide which half continues, the call lasts up to 75 s longer.
+	// TakeOver continues the service with the running nodes after the quorum is lost. The absent nodes join
+	// again when they are back. If the running nodes cannot prove that they have every lease, a recovery
+	// begins, which closes pools to new clients as after a restore. Never call TakeOver while the absent nodes
+	// serve clients on their own. The call needs no quorum. If an arbiter is configured but does not decide
+	// which node continues, the call lasts up to 75 s longer.
 	TakeOver(context.Context, *TakeOverRequest) (*TakeOverResponse, error)
 	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the
 	// last seven days. Each entry also names the nodes that receive these broadcasts.

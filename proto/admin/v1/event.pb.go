@@ -726,7 +726,7 @@ type Alarm struct {
 	// details describes the problem with its current figures, in a text that stands alone. Unlike text, it may
 	// change while the alarm is active.
 	Details string `protobuf:"bytes,86,opt,name=details,proto3" json:"details,omitempty"`
-	// page is the page of the manual that helps, such as operations/emergency.md#two-nodes-are-down.
+	// page is the page of the manual that helps, such as operations/emergency.md#the-quorum-is-lost.
 	Page string `protobuf:"bytes,87,opt,name=page,proto3" json:"page,omitempty"`
 	// area is the check of DoctorService to which the alarm belongs, such as cluster or pools.
 	Area string `protobuf:"bytes,88,opt,name=area,proto3" json:"area,omitempty"`

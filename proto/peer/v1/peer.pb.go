@@ -973,6 +973,7 @@ func (x *HighWaterMarks) GetMarks() []*HighWaterMark {
 
 type HighWaterMarkRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Standing      *Standing              `protobuf:"bytes,1,opt,name=standing,proto3" json:"standing,omitempty"` // of the caller, so that the reply has the verdict on its claim
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1005,6 +1006,13 @@ func (x *HighWaterMarkRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use HighWaterMarkRequest.ProtoReflect.Descriptor instead.
 func (*HighWaterMarkRequest) Descriptor() ([]byte, []int) {
 	return file_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *HighWaterMarkRequest) GetStanding() *Standing {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
 }
 
 type HighWaterMarkReply struct {
@@ -1086,9 +1094,12 @@ func (x *HighWaterMarkReply) GetStanding() *Standing {
 }
 
 type ReplaceRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Csr           []byte                 `protobuf:"bytes,1,opt,name=csr,proto3" json:"csr,omitempty"`   // DER
-	Node          *Member                `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"` // the new membership, with a new ID and the caller's name and peer address
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Csr   []byte                 `protobuf:"bytes,1,opt,name=csr,proto3" json:"csr,omitempty"`   // DER
+	Node  *Member                `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"` // the new membership, with a new ID and the caller's name and peer address
+	// standing is that of a caller that is outdone. A member that does not lead then replies with the members,
+	// and no certificate.
+	Standing      *Standing `protobuf:"bytes,3,opt,name=standing,proto3" json:"standing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1137,10 +1148,18 @@ func (x *ReplaceRequest) GetNode() *Member {
 	return nil
 }
 
+func (x *ReplaceRequest) GetStanding() *Standing {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
+}
+
 type ReplaceReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Certificate   []byte                 `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"` // DER
 	Members       []*Member              `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	FirstIndex    uint64                 `protobuf:"varint,3,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"` // of the leader's log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1187,6 +1206,13 @@ func (x *ReplaceReply) GetMembers() []*Member {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *ReplaceReply) GetFirstIndex() uint64 {
+	if x != nil {
+		return x.FirstIndex
+	}
+	return 0
 }
 
 // MemberHealth is the leader's view of one member.
@@ -1540,9 +1566,12 @@ type Standing struct {
 	Accepted      []uint64               `protobuf:"fixed64,2,rep,packed,name=accepted,proto3" json:"accepted,omitempty"` // the IDs of the latest claims that cost this node no committed entry
 	Served        int64                  `protobuf:"varint,3,opt,name=served,proto3" json:"served,omitempty"`             // when it last had a quorum, in seconds since 1970
 	Halted        bool                   `protobuf:"varint,4,opt,name=halted,proto3" json:"halted,omitempty"`             // it serves no clients until an operator acts
-	Dismissed     uint64                 `protobuf:"fixed64,5,opt,name=dismissed,proto3" json:"dismissed,omitempty"`      // the ID of a claim that comes from a copy of a member; the copy must stop
-	Copy          bool                   `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`                 // it has stopped as such a copy
+	Dismissed     uint64                 `protobuf:"fixed64,5,opt,name=dismissed,proto3" json:"dismissed,omitempty"`      // the ID of a claim that has lost against this node; its side must stop
+	Copy          bool                   `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`                 // a node of release 1.2.0 has stopped as the copy of a member
 	Arbiter       *ArbiterCheck          `protobuf:"bytes,7,opt,name=arbiter,proto3" json:"arbiter,omitempty"`            // absent if its node file names no arbiter
+	Seconds       *int64                 `protobuf:"varint,8,opt,name=seconds,proto3,oneof" json:"seconds,omitempty"`     // for how long it has had a quorum since its claim began; absent in 1.2.0
+	Rebuilt       bool                   `protobuf:"varint,9,opt,name=rebuilt,proto3" json:"rebuilt,omitempty"`           // most of its voters have joined since its claim began
+	Outdone       bool                   `protobuf:"varint,10,opt,name=outdone,proto3" json:"outdone,omitempty"`          // it has stopped, because another side continues
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1624,6 +1653,27 @@ func (x *Standing) GetArbiter() *ArbiterCheck {
 		return x.Arbiter
 	}
 	return nil
+}
+
+func (x *Standing) GetSeconds() int64 {
+	if x != nil && x.Seconds != nil {
+		return *x.Seconds
+	}
+	return 0
+}
+
+func (x *Standing) GetRebuilt() bool {
+	if x != nil {
+		return x.Rebuilt
+	}
+	return false
+}
+
+func (x *Standing) GetOutdone() bool {
+	if x != nil {
+		return x.Outdone
+	}
+	return false
 }
 
 // ArbiterCheck is an arbitration.Report.
@@ -1725,8 +1775,12 @@ type TakeOverClaim struct {
 	Earlier   *TakeOverClaim         `protobuf:"bytes,9,opt,name=earlier,proto3" json:"earlier,omitempty"`                 // the claim that this one has replaced, for members that have yet to judge it
 	// lasting is true if a claim or the operator says that the absent members may have served alone. If they know
 	// nothing of that, their disks may be old, so their return does not end the recovery.
-	Lasting       bool `protobuf:"varint,10,opt,name=lasting,proto3" json:"lasting,omitempty"`
-	Automatic     bool `protobuf:"varint,11,opt,name=automatic,proto3" json:"automatic,omitempty"` // the survivor has won the ticket of an arbiter, and no person has asked
+	Lasting   bool `protobuf:"varint,10,opt,name=lasting,proto3" json:"lasting,omitempty"`
+	Automatic bool `protobuf:"varint,11,opt,name=automatic,proto3" json:"automatic,omitempty"` // the survivor has won the ticket of an arbiter, and no person has asked
+	// minority is true if the survivors may lack committed entries, so that no absent member may keep its log.
+	Minority      bool   `protobuf:"varint,12,opt,name=minority,proto3" json:"minority,omitempty"`
+	Committed     uint64 `protobuf:"varint,13,opt,name=committed,proto3" json:"committed,omitempty"`  // an index up to which the survivors know that their log is committed
+	Credential    []byte `protobuf:"bytes,14,opt,name=credential,proto3" json:"credential,omitempty"` // the hash of the caller's credential, which a minority does not withhold
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1838,11 +1892,33 @@ func (x *TakeOverClaim) GetAutomatic() bool {
 	return false
 }
 
+func (x *TakeOverClaim) GetMinority() bool {
+	if x != nil {
+		return x.Minority
+	}
+	return false
+}
+
+func (x *TakeOverClaim) GetCommitted() uint64 {
+	if x != nil {
+		return x.Committed
+	}
+	return 0
+}
+
+func (x *TakeOverClaim) GetCredential() []byte {
+	if x != nil {
+		return x.Credential
+	}
+	return nil
+}
+
 type TakeOverRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Voters        []string               `protobuf:"bytes,1,rep,name=voters,proto3" json:"voters,omitempty"` // according to the caller, sorted
 	Claim         *TakeOverClaim         `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`
 	ValidateOnly  bool                   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"` // the reply has the terms of the answering node
+	Leads         bool                   `protobuf:"varint,4,opt,name=leads,proto3" json:"leads,omitempty"`                                   // the answering node has the newest log of a minority, and becomes the only voter
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1894,6 +1970,13 @@ func (x *TakeOverRequest) GetClaim() *TakeOverClaim {
 func (x *TakeOverRequest) GetValidateOnly() bool {
 	if x != nil {
 		return x.ValidateOnly
+	}
+	return false
+}
+
+func (x *TakeOverRequest) GetLeads() bool {
+	if x != nil {
+		return x.Leads
 	}
 	return false
 }
@@ -1999,11 +2082,11 @@ type TakeOverRecord struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Committed uint64                 `protobuf:"varint,1,opt,name=committed,proto3" json:"committed,omitempty"` // a log index that is committed, and covers the latest known change of the members
 	Claim     *TakeOverClaim         `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`
-	Rival     string                 `protobuf:"bytes,3,opt,name=rival,proto3" json:"rival,omitempty"`                // the name of a member that has taken over too; empty: none
-	Accepted  []uint64               `protobuf:"fixed64,4,rep,packed,name=accepted,proto3" json:"accepted,omitempty"` // as in Standing
-	// outdone_by is the name of a member that has continued without entries that only this node has.
-	OutdoneBy     string `protobuf:"bytes,5,opt,name=outdone_by,json=outdoneBy,proto3" json:"outdone_by,omitempty"`
-	Copy          bool   `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"` // that member was serving when this node took over
+	// rival is the name of a member that has served too, and whose leases no recovery could cover; empty: none.
+	Rival         string   `protobuf:"bytes,3,opt,name=rival,proto3" json:"rival,omitempty"`
+	Accepted      []uint64 `protobuf:"fixed64,4,rep,packed,name=accepted,proto3" json:"accepted,omitempty"`           // as in Standing
+	OutdoneBy     string   `protobuf:"bytes,5,opt,name=outdone_by,json=outdoneBy,proto3" json:"outdone_by,omitempty"` // the name of a member whose side continues without the data of this node
+	Copy          bool     `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`                           // only release 1.2.0 sets it, together with outdone_by
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4867,21 +4950,25 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x14\n" +
 	"\x05voted\x18\x04 \x01(\x04R\x05voted\"E\n" +
 	"\x0eHighWaterMarks\x123\n" +
-	"\x05marks\x18\x01 \x03(\v2\x1d.port67.peer.v1.HighWaterMarkR\x05marks\"\x16\n" +
-	"\x14HighWaterMarkRequest\"\xd1\x01\n" +
+	"\x05marks\x18\x01 \x03(\v2\x1d.port67.peer.v1.HighWaterMarkR\x05marks\"L\n" +
+	"\x14HighWaterMarkRequest\x124\n" +
+	"\bstanding\x18\x01 \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\"\xd1\x01\n" +
 	"\x12HighWaterMarkReply\x121\n" +
 	"\x04mark\x18\x01 \x01(\v2\x1d.port67.peer.v1.HighWaterMarkR\x04mark\x12\x16\n" +
 	"\x06voters\x18\x02 \x03(\tR\x06voters\x12\x1b\n" +
 	"\tlast_term\x18\x03 \x01(\x04R\blastTerm\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x04 \x01(\x04R\tlastIndex\x124\n" +
-	"\bstanding\x18\x05 \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\"N\n" +
+	"\bstanding\x18\x05 \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\"\x84\x01\n" +
 	"\x0eReplaceRequest\x12\x10\n" +
 	"\x03csr\x18\x01 \x01(\fR\x03csr\x12*\n" +
-	"\x04node\x18\x02 \x01(\v2\x16.port67.peer.v1.MemberR\x04node\"b\n" +
+	"\x04node\x18\x02 \x01(\v2\x16.port67.peer.v1.MemberR\x04node\x124\n" +
+	"\bstanding\x18\x03 \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\"\x83\x01\n" +
 	"\fReplaceReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x120\n" +
-	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\"\xda\x02\n" +
+	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\x12\x1f\n" +
+	"\vfirst_index\x18\x03 \x01(\x04R\n" +
+	"firstIndex\"\xda\x02\n" +
 	"\fMemberHealth\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12.\n" +
@@ -4921,7 +5008,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aVacancy\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x19\n" +
 	"\blog_term\x18\x02 \x01(\x04R\alogTerm\x12\x1b\n" +
-	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\"\xf5\x01\n" +
+	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\"\xd4\x02\n" +
 	"\bStanding\x123\n" +
 	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
 	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
@@ -4929,7 +5016,13 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x06halted\x18\x04 \x01(\bR\x06halted\x12\x1c\n" +
 	"\tdismissed\x18\x05 \x01(\x06R\tdismissed\x12\x12\n" +
 	"\x04copy\x18\x06 \x01(\bR\x04copy\x126\n" +
-	"\aarbiter\x18\a \x01(\v2\x1c.port67.peer.v1.ArbiterCheckR\aarbiter\"\xa5\x01\n" +
+	"\aarbiter\x18\a \x01(\v2\x1c.port67.peer.v1.ArbiterCheckR\aarbiter\x12\x1d\n" +
+	"\aseconds\x18\b \x01(\x03H\x00R\aseconds\x88\x01\x01\x12\x18\n" +
+	"\arebuilt\x18\t \x01(\bR\arebuilt\x12\x18\n" +
+	"\aoutdone\x18\n" +
+	" \x01(\bR\aoutdoneB\n" +
+	"\n" +
+	"\b_seconds\"\xa5\x01\n" +
 	"\fArbiterCheck\x12\x18\n" +
 	"\achecked\x18\x01 \x01(\bR\achecked\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\tR\x06ticket\x12\x16\n" +
@@ -4937,7 +5030,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05fault\x18\x04 \x01(\rR\x05fault\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\fR\x06detail\x12\x1d\n" +
 	"\n" +
-	"age_millis\x18\x06 \x01(\x03R\tageMillis\"\xda\x02\n" +
+	"age_millis\x18\x06 \x01(\x03R\tageMillis\"\xb4\x03\n" +
 	"\rTakeOverClaim\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
@@ -4950,11 +5043,17 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aearlier\x18\t \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\aearlier\x12\x18\n" +
 	"\alasting\x18\n" +
 	" \x01(\bR\alasting\x12\x1c\n" +
-	"\tautomatic\x18\v \x01(\bR\tautomatic\"\x83\x01\n" +
+	"\tautomatic\x18\v \x01(\bR\tautomatic\x12\x1a\n" +
+	"\bminority\x18\f \x01(\bR\bminority\x12\x1c\n" +
+	"\tcommitted\x18\r \x01(\x04R\tcommitted\x12\x1e\n" +
+	"\n" +
+	"credential\x18\x0e \x01(\fR\n" +
+	"credential\"\x99\x01\n" +
 	"\x0fTakeOverRequest\x12\x16\n" +
 	"\x06voters\x18\x01 \x03(\tR\x06voters\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12#\n" +
-	"\rvalidate_only\x18\x03 \x01(\bR\fvalidateOnly\"<\n" +
+	"\rvalidate_only\x18\x03 \x01(\bR\fvalidateOnly\x12\x14\n" +
+	"\x05leads\x18\x04 \x01(\bR\x05leads\"<\n" +
 	"\x0eSourcesRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06forget\x18\x02 \x01(\fR\x06forget\"&\n" +
@@ -5307,97 +5406,99 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	7,  // 1: port67.peer.v1.HealthReportReply.members:type_name -> port67.peer.v1.Member
 	16, // 2: port67.peer.v1.HealthReportReply.health:type_name -> port67.peer.v1.MemberHealth
 	10, // 3: port67.peer.v1.HighWaterMarks.marks:type_name -> port67.peer.v1.HighWaterMark
-	10, // 4: port67.peer.v1.HighWaterMarkReply.mark:type_name -> port67.peer.v1.HighWaterMark
-	19, // 5: port67.peer.v1.HighWaterMarkReply.standing:type_name -> port67.peer.v1.Standing
-	7,  // 6: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
-	7,  // 7: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
-	10, // 8: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	69, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
-	19, // 10: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
-	18, // 11: port67.peer.v1.Vitals.vacancy:type_name -> port67.peer.v1.Vacancy
-	21, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
-	20, // 13: port67.peer.v1.Standing.arbiter:type_name -> port67.peer.v1.ArbiterCheck
-	10, // 14: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
-	21, // 15: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
-	21, // 16: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
-	21, // 17: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	30, // 18: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
-	1,  // 19: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	32, // 20: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	32, // 21: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	7,  // 22: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	7,  // 23: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	50, // 24: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	52, // 25: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	2,  // 26: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
-	56, // 27: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
-	60, // 28: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
-	56, // 29: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
-	70, // 30: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
-	57, // 31: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
-	71, // 32: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	64, // 33: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	63, // 34: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
-	72, // 35: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
-	73, // 36: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	73, // 37: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 38: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	58, // 39: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
-	8,  // 40: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	28, // 41: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	26, // 42: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	31, // 43: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	34, // 44: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	36, // 45: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	38, // 46: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	42, // 47: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	40, // 48: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	44, // 49: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	46, // 50: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	12, // 51: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	14, // 52: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	48, // 53: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	51, // 54: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	61, // 55: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	54, // 56: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	17, // 57: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	23, // 58: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	22, // 59: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	5,  // 60: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
-	65, // 61: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	67, // 62: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	38, // 63: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 64: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
-	9,  // 65: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	29, // 66: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	27, // 67: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	33, // 68: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	35, // 69: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	37, // 70: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	39, // 71: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	43, // 72: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	41, // 73: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	45, // 74: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	47, // 75: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	13, // 76: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	15, // 77: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	49, // 78: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	53, // 79: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	62, // 80: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	55, // 81: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	17, // 82: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	24, // 83: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	21, // 84: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	6,  // 85: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
-	66, // 86: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	68, // 87: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	39, // 88: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	4,  // 89: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
-	65, // [65:90] is the sub-list for method output_type
-	40, // [40:65] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	19, // 4: port67.peer.v1.HighWaterMarkRequest.standing:type_name -> port67.peer.v1.Standing
+	10, // 5: port67.peer.v1.HighWaterMarkReply.mark:type_name -> port67.peer.v1.HighWaterMark
+	19, // 6: port67.peer.v1.HighWaterMarkReply.standing:type_name -> port67.peer.v1.Standing
+	7,  // 7: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
+	19, // 8: port67.peer.v1.ReplaceRequest.standing:type_name -> port67.peer.v1.Standing
+	7,  // 9: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
+	10, // 10: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
+	69, // 11: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	19, // 12: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
+	18, // 13: port67.peer.v1.Vitals.vacancy:type_name -> port67.peer.v1.Vacancy
+	21, // 14: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
+	20, // 15: port67.peer.v1.Standing.arbiter:type_name -> port67.peer.v1.ArbiterCheck
+	10, // 16: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
+	21, // 17: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
+	21, // 18: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	21, // 19: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	30, // 20: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	1,  // 21: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
+	32, // 22: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	32, // 23: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	7,  // 24: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	7,  // 25: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	50, // 26: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	52, // 27: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	2,  // 28: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
+	56, // 29: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
+	60, // 30: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	56, // 31: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
+	70, // 32: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	57, // 33: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
+	71, // 34: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	64, // 35: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	63, // 36: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
+	72, // 37: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
+	73, // 38: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	73, // 39: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 40: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	58, // 41: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	8,  // 42: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	28, // 43: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	26, // 44: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	31, // 45: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	34, // 46: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	36, // 47: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	38, // 48: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	42, // 49: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	40, // 50: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	44, // 51: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	46, // 52: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	12, // 53: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	14, // 54: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	48, // 55: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	51, // 56: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	61, // 57: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	54, // 58: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	17, // 59: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	23, // 60: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	22, // 61: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	5,  // 62: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
+	65, // 63: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	67, // 64: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	38, // 65: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 66: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
+	9,  // 67: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	29, // 68: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	27, // 69: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	33, // 70: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	35, // 71: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	37, // 72: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	39, // 73: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	43, // 74: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	41, // 75: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	45, // 76: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	47, // 77: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	13, // 78: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	15, // 79: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	49, // 80: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	53, // 81: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	62, // 82: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	55, // 83: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	17, // 84: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	24, // 85: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	21, // 86: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	6,  // 87: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
+	66, // 88: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	68, // 89: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	39, // 90: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	4,  // 91: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
+	67, // [67:92] is the sub-list for method output_type
+	42, // [42:67] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -5409,6 +5510,7 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[6].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[13].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[16].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[48].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[50].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[59].OneofWrappers = []any{}

@@ -96,7 +96,7 @@ type PeerClient interface {
 	Check(ctx context.Context, in *Vitals, opts ...grpc.CallOption) (*Vitals, error)
 	// Sources returns the relay agents and links from which a node receives broadcasts of clients.
 	Sources(ctx context.Context, in *SourcesRequest, opts ...grpc.CallOption) (*SourcesReply, error)
-	// TakeOver asks this node to continue the cluster without half of its voters.
+	// TakeOver asks this node to continue the cluster without the absent members.
 	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverClaim, error)
 	// Abstain asks the leader to take the vote from the caller, which is one of two voters and is about to stop.
 	Abstain(ctx context.Context, in *AbstainRequest, opts ...grpc.CallOption) (*AbstainReply, error)
@@ -397,7 +397,7 @@ type PeerServer interface {
 	Check(context.Context, *Vitals) (*Vitals, error)
 	// Sources returns the relay agents and links from which a node receives broadcasts of clients.
 	Sources(context.Context, *SourcesRequest) (*SourcesReply, error)
-	// TakeOver asks this node to continue the cluster without half of its voters.
+	// TakeOver asks this node to continue the cluster without the absent members.
 	TakeOver(context.Context, *TakeOverRequest) (*TakeOverClaim, error)
 	// Abstain asks the leader to take the vote from the caller, which is one of two voters and is about to stop.
 	Abstain(context.Context, *AbstainRequest) (*AbstainReply, error)

@@ -2703,6 +2703,7 @@ type ReplaceNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Old           []byte                 `protobuf:"bytes,1,opt,name=old,proto3" json:"old,omitempty"`
 	Node          *Node                  `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
+	Outdone       bool                   `protobuf:"varint,3,opt,name=outdone,proto3" json:"outdone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2749,6 +2750,13 @@ func (x *ReplaceNode) GetNode() *Node {
 		return x.Node
 	}
 	return nil
+}
+
+func (x *ReplaceNode) GetOutdone() bool {
+	if x != nil {
+		return x.Outdone
+	}
+	return false
 }
 
 type Conclude struct {
@@ -5656,10 +5664,11 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\n" +
 	"RemoveNode\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x16\n" +
-	"\x06sought\x18\x02 \x01(\bR\x06sought\"L\n" +
+	"\x06sought\x18\x02 \x01(\bR\x06sought\"f\n" +
 	"\vReplaceNode\x12\x10\n" +
 	"\x03old\x18\x01 \x01(\fR\x03old\x12+\n" +
-	"\x04node\x18\x02 \x01(\v2\x17.port67.raftlog.v1.NodeR\x04node\"\"\n" +
+	"\x04node\x18\x02 \x01(\v2\x17.port67.raftlog.v1.NodeR\x04node\x12\x18\n" +
+	"\aoutdone\x18\x03 \x01(\bR\aoutdone\"\"\n" +
 	"\bConclude\x12\x16\n" +
 	"\x06failed\x18\x01 \x01(\bR\x06failed\"a\n" +
 	"\x0fChangeAuthority\x12\x12\n" +

@@ -13,8 +13,9 @@ import (
 func ErrUnconfirmed(what string) error {
 	return &api.CallError{
 		Code: codes.Unauthenticated,
-		Text: what + ": the cluster was restored, and this credential may have been " +
-			"withdrawn after the backup: as root on a node, run dhcpctl cluster recovery confirm --credentials",
+		Text: what + ": the cluster was restored or taken over, and this credential may have been " +
+			"withdrawn in the changes that are lost: as root on a node, run " +
+			"dhcpctl cluster recovery confirm --credentials",
 	}
 }
 

@@ -44,7 +44,6 @@ type Answers struct {
 
 	Examine      func() (members.Examination, error)
 	Outputs      func() map[string]error
-	WayBack      func() []string
 	Leads        func() bool
 	AskNode      func(context.Context, storage.NodeID) (alarms.NodeReport, error)
 	AskReport    func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
@@ -138,8 +137,6 @@ func (f fakeHost) Examine() (members.Examination, error) {
 }
 
 func (f fakeHost) Outputs() map[string]error { return answer(f.answers.Outputs) }
-
-func (f fakeHost) WayBack() []string { return answer(f.answers.WayBack) }
 
 func (f fakeHost) Leads() bool { return answer(f.answers.Leads) }
 

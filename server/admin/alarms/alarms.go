@@ -15,7 +15,6 @@ import (
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/membership"
-	"port67/storage/membership/redundancy"
 	"port67/storage/reservation/blocked"
 	"port67/storage/shortage"
 )
@@ -80,7 +79,8 @@ func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 		a := quorumLost.of("", &Alarm{Subject: "quorum", Text: quorumMargin(*st), Details: details})
 		if remedy := remedyWithoutQuorum(st); remedy != "" {
 			a.Remedy = remedy
-			a.Page = "operations/two-machines.md"
+		} else if CanTakeOver(st) {
+			a.Remedy = "start the other nodes. If you cannot, switch them off, and run " + checks.TakeOverCommand
 		}
 		alarms.add(a)
 	case !fi.alarms.leaderless.IsZero() && without >= settleTime:
@@ -186,15 +186,6 @@ func (fi *Evaluator) addMargin(alarms raised, st *membership.Status, nodes []*ad
 	alarms.add(noMargin.of("", a))
 }
 
-// longDown is the silence after which a node counts as down for long.
-const longDown = 10 * time.Minute
-
-// isThirdVoter reports whether m is one of three voters, and the other two have a quorum.
-func isThirdVoter(st *membership.Status, m *membership.Member) bool {
-	voters := redundancy.SiteOf(st.Members).Where(func(m *membership.Member) bool { return m.Voter })
-	return m.Voter && voters.Len() == 3 && st.LossesBearable == 0
-}
-
 // addMembers adds the alarms about members that are not responding, or that report trouble.
 func addMembers(alarms raised, st *membership.Status) {
 	for i := range st.Members {
@@ -213,11 +204,6 @@ func addMembers(alarms raised, st *membership.Status) {
 			kind, a.Text, a.Age = nodeNotResponding, "not responding", knownAge(m.LastSeen)
 			if a.Details = a.GetSubject() + " is not responding"; m.LastSeen > 0 {
 				a.Details += ": no contact for " + m.LastSeen.Round(time.Second).String()
-			}
-			// LastSeen is 0 if the node has been down since before this process started.
-			if (m.LastSeen > longDown || m.LastSeen == 0) && isThirdVoter(st, m) {
-				a.Remedy += ". Remove it also if the repair takes long: a take-over after another failure is possible " +
-					"with two voters, but not with three"
 			}
 		case m.Split:
 			kind = bothTookOver

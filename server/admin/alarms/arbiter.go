@@ -120,15 +120,16 @@ func wordsOfFault(p membership.ArbiterProblem) (text, remedy string) {
 func CanTakeOver(st *membership.Status) bool {
 	_, refusal := redundancy.SiteOf(st.Members).TakeOver()
 	halted := func(m membership.Member) bool { return m.Node.ID == st.Self && m.Halted }
-	return st.LossesBearable < 0 && refusal == "" && !slices.ContainsFunc(st.Members, halted)
+	return st.LossesBearable < 0 && refusal == "" && st.Obstacle == "" &&
+		!slices.ContainsFunc(st.Members, halted)
 }
 
 // remedyWithoutQuorum returns what to do if the other of two nodes may have taken over automatically, or "".
 func remedyWithoutQuorum(st *membership.Status) string {
-	if hasLost(st) {
+	if hasLost(st) && st.Obstacle == "" {
 		return describeWinner(&st.Arbiter) + ", and may be serving all clients. Repair the connection between " +
-			"the nodes, or start " + st.Arbiter.Winner + ". Take over here only if " + st.Arbiter.Winner +
-			" is switched off and cannot be started"
+			"the nodes, or start " + st.Arbiter.Winner + ". Run " + checks.TakeOverCommand + " here only if " +
+			st.Arbiter.Winner + " is switched off and cannot be started"
 	}
 	site := redundancy.SiteOf(st.Members)
 	withoutTickets := st.Level > 0 && st.Level < feature.Tickets // The level is 0 until the log is applied.
@@ -146,7 +147,7 @@ func remedyWithoutQuorum(st *membership.Status) string {
 		first = "an automatic take-over needs up to 10 s. If the quorum stays lost, start "
 	}
 	return first + other + ", or repair the connection between the nodes. " + other + " may be serving alone, " +
-		"so run dhcpctl cluster take-over here only if " + other + " is switched off"
+		"so run " + checks.TakeOverCommand + " here only if " + other + " is switched off"
 }
 
 // arbiterWatch keeps the alarms about the arbiter steady during restarts and new tickets. It is guarded by

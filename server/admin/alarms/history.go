@@ -271,7 +271,7 @@ func (fi *Evaluator) History(ctx context.Context, since time.Time) (out []*admin
 		}
 		out = append(out, entryOf(&localstore.Note{Start: running[0].GetEnd(), End: running[1].GetStart()}, &Alarm{
 			Kind: allStopped, Subject: "cluster", Title: "No node was running", Text: "no client was served",
-			Severity: critical, Page: "operations/emergency.md#everything-is-down",
+			Severity: critical, Page: "operations/emergency.md#no-node-starts",
 		}))
 	}
 	slices.SortStableFunc(out, func(a, b *adminv1.PastAlarm) int {

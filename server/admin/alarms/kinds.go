@@ -64,6 +64,7 @@ const (
 	reservationBlocked
 	scriptsWithheld
 	dataFolderLost
+	changesSetAside
 	reservationBooked
 	addressesWait
 	nodeNotResponding
@@ -124,15 +125,15 @@ var alarmKinds = [...]struct {
 }{
 	bothTookOver: {"both_took_over", stopsAll, "cluster",
 		"Both sides have taken over, so node NAME has stopped",
-		"operations/two-machines.md#both-sides-have-taken-over",
-		"stop one side, and restore the cluster from the other"},
+		"operations/emergency.md#no-node-starts",
+		"stop both sides, and restore the cluster from the side that had more clients"},
 	oldCluster: {"old_cluster", stopsAll, "cluster", "The old cluster is still running",
 		"operations/backup.md#the-old-cluster-is-still-running", PredecessorRemedy},
 	newCluster: {"new_cluster", stopsAll, "cluster", "Another cluster serves in place of this one",
 		"operations/backup.md#the-old-cluster-is-still-running",
 		"keep the cluster that has the clients: stop every node of the other, and move its data folder aside"},
 	quorumLost: {"quorum_lost", stopsAll, "cluster", "The quorum is lost",
-		"operations/emergency.md#two-nodes-are-down", "start nodes until a majority is running"},
+		"operations/emergency.md#the-quorum-is-lost", "start nodes until a majority is running"},
 	noLeader: {"no_leader", stopsAll, "cluster", "The cluster has no leader",
 		"operations/emergency.md#all-nodes-run-but-clients-get-no-address",
 		"no data is lost: check that the nodes can call each other's peer ports"},
@@ -142,7 +143,7 @@ var alarmKinds = [...]struct {
 		"operations/emergency.md#all-nodes-run-but-clients-get-no-address",
 		"a leader that cannot commit stops by itself; if this leader does not, restart it and read its log"},
 	logUnapplied: {"log_unapplied", stopsAll, "cluster", "Node NAME serves no clients after its restart",
-		"operations/emergency.md#two-nodes-are-down", "start nodes until a majority runs"},
+		"operations/emergency.md#the-quorum-is-lost", "start nodes until a majority runs"},
 	noConfiguration: {"no_configuration", stopsAll, "cluster", "The cluster has no configuration",
 		"operations/configuration.md#previewing-and-applying-a-change", "dhcpctl config apply FILE"},
 	recovering: {"recovering", stopsAll, "cluster", "Pools are closed to new devices during a recovery",
@@ -172,6 +173,9 @@ var alarmKinds = [...]struct {
 		"operations/backup.md#boot-scripts-after-a-restore", boot.OldLabelsRemedy},
 	dataFolderLost: {"data_folder_lost", losesData, "cluster", "The data folder of node NAME is gone",
 		"operations/emergency.md#a-data-folder-is-gone", lostFolderRemedy},
+	changesSetAside: {"changes_set_aside", weakens, "cluster", "Changes from node NAME are lost",
+		"operations/emergency.md#after-a-take-over",
+		"repeat these changes of the configuration and the reservations, and then delete that folder"},
 	reservationBooked: {"reservation_booked", weakens, "reservations",
 		"Reserved devices in NAME have other addresses",
 		"operations/reservations.md#a-reserved-device-has-another-address",

@@ -54,6 +54,12 @@ func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 	fi.addForeign(alarms, self)
 	fi.addDisk(alarms, st, self)
 	addLostFolder(alarms, st, self)
+	if st.SetAside != "" {
+		alarms.add(changesSetAside.of(self, &Alarm{
+			Subject: "old data of " + self, Text: "has changes that the cluster lacks since a take-over",
+			Details: "on node " + self + ", " + st.SetAside, Node: self,
+		}))
+	}
 	fi.addOutputs(alarms, self)
 	x := fi.Describe()
 	fi.addInterfaces(alarms, st, x)

@@ -119,11 +119,11 @@ func memberName(st *membership.Status, id storage.NodeID) string {
 	return string(id)
 }
 
-// describeLearners names the members without a vote, or returns "" if there are none.
+// describeLearners names the running members without a vote, or returns "" if there are none.
 func describeLearners(st membership.Status) string {
 	var names []string
 	for _, n := range NodesOf(st) {
-		if n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER {
+		if n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER && n.GetAlive() {
 			names = append(names, n.GetName())
 		}
 	}

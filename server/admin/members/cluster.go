@@ -25,6 +25,7 @@ import (
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
 	"port67/server/admin/reservations"
+	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/force"
 	"port67/storage/lease"
@@ -49,7 +50,6 @@ type Service struct {
 	Examine      func() (Examination, error)
 	Traffic      func() []Traffic
 	Explainer    api.Explainer
-	WayBack      func() []string
 	Activity     *activity.Recorder
 	AskReport    AskReport
 	Restarter    Restarter
@@ -76,7 +76,8 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		Revision:       st.Revision,
 		HasQuorum:      st.LossesBearable >= 0 && st.Leader != "",
 		LossesBearable: int32(st.LossesBearable), FailureTolerance: int32(st.LossesBearable),
-		CanTakeOver: alarms.CanTakeOver(&st), TakeOverDoubt: st.Doubt, OldNodes: s.oldNodes(),
+		CanTakeOver: alarms.CanTakeOver(&st), TakeOverDoubt: st.Doubt, TakeOverObstacle: st.Obstacle,
+		OldNodes:     s.oldNodes(),
 		ClusterClock: int64(st.Clock), ServedAlone: uint32(st.ServedWithoutQuorum),
 		LevelOutlook: levelSupportOf(st).outlook(st.Level),
 		LevelCommon:  levelSupportOf(st).common,
@@ -109,8 +110,8 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	resp.SharedAddresses = alarms.GroupShared(s.Evaluator.SharedAddresses(reports))
 	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.Recovery()
 	resp.AddressLossTime, resp.AddressLoss = s.addressLoss(&st)
-	if st.LossesBearable < 0 {
-		resp.RebuildCommands = s.WayBack()
+	if resp.GetCanTakeOver() {
+		resp.RebuildCommands = []string{checks.TakeOverCommand}
 		resp.WayBack = resp.RebuildCommands
 	}
 	for _, n := range resp.Nodes {

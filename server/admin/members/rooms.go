@@ -16,6 +16,7 @@ import (
 	"port67/server/admin/api"
 	"port67/server/diag/coverage"
 	"port67/storage"
+	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
@@ -94,13 +95,14 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 	return &adminv1.ForgetRelayResponse{}, nil
 }
 
-// TakeOver continues the cluster with half of its voters.
+// TakeOver continues the cluster with the running nodes.
 func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 ) (*adminv1.TakeOverResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, membership.TakeOverWaitMax+membershipTime)
 	defer cancel()
 	c, err := s.Members.TakeOver(ctx, redundancy.TakeOverRequest{
 		ValidateOnly: req.GetValidateOnly(), ClosePools: req.GetClosePools(), AfterRestart: req.GetAfterRestart(),
+		Credential: credentialOf(api.CallerOf(ctx)),
 	})
 	if err != nil {
 		return nil, err
@@ -111,6 +113,10 @@ func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 		Doubt:            c.Doubt,
 		AbsentMayHaveWon: c.AbsentMayHaveWon,
 		AbsentHasWon:     c.AbsentHasWon,
+		Withholds:        c.Withholds,
+	}
+	if c.Served != 0 {
+		resp.DataEndTime = api.TimeOf(c.Served)
 	}
 	if c.Wait > 0 {
 		resp.Wait = durationpb.New(c.Wait)
@@ -121,6 +127,17 @@ func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 		resp.Recovery, _, _ = s.Recovery()
 	}
 	return resp, nil
+}
+
+// credentialOf returns the hash of a caller's credential, or nil on the local socket.
+func credentialOf(c api.Caller) []byte {
+	switch {
+	case c.Token != nil:
+		return c.Token.Hash[:]
+	case c.Way == "certificate":
+		return new(access.AdminCertificate())[:]
+	}
+	return nil
 }
 
 // warningsOfLoss says what clients notice when the member with a name stops. If it is to be removed, the

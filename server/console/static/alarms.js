@@ -32,7 +32,7 @@ import { when } from "./times.js";
  */
 
 /**
- * @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean,
+ * @typedef {{recovery?: string, take_over_obstacle?: string, can_take_over?: boolean,
  *   arbiter?: {remedy?: string}}} Status
  */
 
@@ -253,22 +253,14 @@ function detailsOf(a, status) {
  * withoutQuorum returns the instructions for a lost quorum.
  * @param {Status} status
  */
-const withoutQuorum = ({ can_take_over: canTakeOver, rebuild_commands: commands = [] }) => [
+const withoutQuorum = ({ can_take_over: canTakeOver, take_over_obstacle: obstacle }) => [
   el("p", {},
     "Starting the nodes loses no data. Check the other machines first: if they still serve clients, only " +
       "this node is cut off."),
   canTakeOver &&
     el("p", {},
-      "If the other half of the nodes cannot be started, this half can take over. Run ",
+      "If you cannot start them, switch their machines off, and run ",
       el("code", {}, "dhcpctl cluster take-over"),
-      " as root on this node, and never on both sides."),
-  commands.length > 0 && [
-    el("p", {},
-      "Only if the majority is lost permanently, create a new cluster from one surviving node. If several " +
-        "have survived, stop the others, and use the " +
-        "node whose last log entry has the highest term or, if the terms are equal, the highest index. To " +
-        "use this node, run these commands on it as root:"),
-    el("pre", {}, commands.join("\n")),
-    el("p", {}, "Then join new nodes with empty data folders. None of the old nodes may run again."),
-  ],
+      " as root on this node."),
+  obstacle && el("p", {}, `A take-over is not possible, because ${obstacle}.`),
 ];

@@ -1,11 +1,13 @@
 package checks
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -99,8 +101,8 @@ func NodeRemedy(n *adminv1.Node, hasQuorum bool) string {
 	case n.GetTroubleKind() == adminv1.TroubleKind_TROUBLE_KIND_LAGGING:
 		return "if the node falls behind again after a restart, check its disk and the network"
 	case n.GetSplit():
-		return "an address may be in use twice: stop the nodes of one side, and restore the cluster from the " +
-			"other side, as described under \"Both sides have taken over\" in docs/operations/two-machines.md"
+		return "an address may be in use twice: stop all nodes, and restore the cluster from the side that " +
+			"had more clients, as described under \"No node starts\" in docs/operations/emergency.md"
 	}
 	return "read the log of " + n.GetName()
 }
@@ -164,31 +166,27 @@ func drainedHint(s *adminv1.GetStatusResponse) (hint string) {
 	return hint
 }
 
-// WayBack returns the remedy for a lost quorum, with commands that work without a quorum. It returns "" while
-// there is a quorum, and if the node does not send the commands.
+// TakeOverCommand brings the service back if the running nodes have no quorum.
+const TakeOverCommand = "dhcpctl cluster take-over"
+
+// WayBack returns the remedy for a lost quorum. It returns "" while there is a quorum, and on a node that has
+// stopped serving.
 func WayBack(s *adminv1.GetStatusResponse) string {
-	const takeOver = "start the other nodes or, to continue without them, run dhcpctl cluster take-over on " +
-		"this side only. "
-	switch doubt := s.GetTakeOverDoubt(); {
+	const page = ". See docs/operations/emergency.md."
+	var absent []string
+	for _, n := range s.GetNodes() {
+		if !n.GetAlive() {
+			absent = append(absent, n.GetName())
+		}
+	}
+	start := "start " + cmp.Or(humanize.List(absent, "and"), "the other nodes") + ", or repair the network. "
+	switch {
 	case s.GetArbiter().GetRemedy() != "":
-		return s.GetArbiter().GetRemedy() + ". See docs/operations/two-machines.md."
-	case s.GetCanTakeOver() && doubt != "":
-		return takeOver + "Leases may be missing here, so new clients will have to wait: " + doubt +
-			". See docs/operations/two-machines.md."
+		return s.GetArbiter().GetRemedy() + page
 	case s.GetCanTakeOver():
-		return takeOver + "That loses no lease, provided that nobody has taken over on the other side, or will. " +
-			"See docs/operations/two-machines.md."
+		return start + "If you cannot, switch the absent machines off, and run: " + TakeOverCommand
+	case s.GetTakeOverObstacle() != "":
+		return start + "A take-over is not possible, because " + s.GetTakeOverObstacle() + page
 	}
-	if len(s.GetRebuildCommands()) == 0 {
-		return ""
-	}
-	return "start nodes until a majority is running; this loses no data. Check the other machines first: if " +
-		"they still serve clients, only this node is cut off, or it belongs to a cluster that was " +
-		"replaced.\nOnly if the majority is lost permanently, create a new cluster from one surviving node. If " +
-		"several have survived, stop the others, and use the node whose last log entry has the highest term " +
-		"or, if the terms are equal, the highest index. To " +
-		"use " + s.GetNodeName() + ", run these commands on it as root:\n    " +
-		strings.Join(s.GetRebuildCommands(), "\n    ") + "\nThen join new nodes with empty data folders: dhcpctl " +
-		"cluster token. No node may start again with the data of the old cluster. See " +
-		"docs/operations/emergency.md."
+	return ""
 }

@@ -54,7 +54,7 @@ func TestNodeRemedy(t *testing.T) {
 		{&adminv1.Node{}, false, "check the network between the nodes"},
 		{&adminv1.Node{Alive: true, Trouble: "slow", TroubleKind: lagging}, true, "check its disk and the network"},
 		{&adminv1.Node{Alive: true, Trouble: lags, TroubleKind: notServing}, true, "read the log of n2"},
-		{&adminv1.Node{Alive: true, Split: true, TroubleKind: notServing}, true, "two-machines.md"},
+		{&adminv1.Node{Alive: true, Split: true, TroubleKind: notServing}, true, "emergency.md"},
 	} {
 		c.node.Name = "n2"
 		if got := NodeRemedy(c.node, c.hasQuorum); !strings.HasSuffix(got, c.ending) {

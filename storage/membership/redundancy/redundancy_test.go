@@ -82,17 +82,22 @@ func TestTakeOver_P2(t *testing.T) {
 		"A Bx":          "B",
 		"A B Dx Cx":     "C",
 		"A Bx Cl":       "B",
-		"A B":           "2 of 2 voters answer, which is a majority",
-		"A B C Dx":      "3 of 4 voters answer, which is a majority",
-		"A Bx Cx":       "only 1 of 3 voters answers, and B and C may have",
-		"A B Cx Dx Ex":  "only 2 of 5",
-		"A Bx Clx":      "only 1 of 2 voters answers, and B and C may have", // C may have got a vote.
-		"Al Bx":         "only 0 of 1",
+		"A B":           "most of the nodes answer",
+		"A B C Dx":      "most of the nodes answer",
+		"A Bx Cx":       "minority",
+		"A B Cx Dx Ex":  "minority",
+		"A Bx Clx":      "minority", // C may have got a vote.
+		"Al Bx":         "minority",
+		"Aw Bx Cx":      "only witnesses",
 		"Aw Bx":         "only witnesses",
 		"A Bw Cx Dx El": "C",
 	} {
 		plan, refusal := site(members).TakeOver()
-		if got := string(plan.StandIn) + refusal; !strings.HasPrefix(got, want) {
+		got := string(plan.StandIn) + refusal
+		if plan.Minority {
+			got += "minority"
+		}
+		if !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %q, want %q", members, got, want)
 		}
 	}

@@ -10,11 +10,13 @@ import (
 	"port67/storage/membership"
 )
 
-// TakeOver is the plan by which half of the voters continue without the others (design/rooms.md#take-over).
+// TakeOver is the plan by which the running members continue without the others (design/rooms.md#take-over).
 type TakeOver struct {
 	Survivors, Absent Set
 	// StandIn is the absent voter that the survivors count as present, until it has lost its vote.
 	StandIn storage.NodeID
+	// Minority is true if the survivors may lack committed entries. They then need no stand-in.
+	Minority bool
 }
 
 // TakeOver returns the plan, or the reason why the running members must not continue alone.
@@ -28,15 +30,16 @@ func (s *Site) TakeOver() (t TakeOver, refusal string) {
 	t.Absent = s.Where(func(m *membership.Member) bool { return !m.Alive || m.Halted })
 	switch {
 	case t.Survivors.Len() > s.voters.Len()/2:
-		return t, s.answer(t.Survivors) + ", which is a majority, so the cluster needs no take-over; if a node " +
-			"has failed just now, repeat the command"
-	case t.Survivors.Len() < t.Absent.Len() || 2*t.Survivors.Len() != s.voters.Len() || t.Survivors == 0:
-		return t, fmt.Sprintf("only %s, and %s may have acknowledged leases that are not here: start more nodes, "+
-			"or restore the cluster as dhcpctl doctor "+
-			"describes", s.answer(t.Survivors), humanize.List(s.Names(t.Absent), "and"))
+		return t, "most of the nodes answer, and a majority needs no take-over; if a node has failed just now, " +
+			"repeat the command"
 	case alive&s.regular == 0:
-		return t, "only witnesses are running, and they serve no clients: set witness: off in the node file, and " +
-			"restart the node"
+		return t, "only witnesses are running, and they serve no clients. If clients can reach this machine, set " +
+			"witness: off in its node file, restart the node, and run dhcpctl cluster take-over. Otherwise copy " +
+			"its data folder to a machine that they reach, and run port67d init --restore with that copy"
+	case t.Survivors.Len() < t.Absent.Len() || 2*t.Survivors.Len() != s.voters.Len() || t.Survivors == 0:
+		t.Survivors = alive
+		t.Minority = true
+		return t, ""
 	}
 	var ids []storage.NodeID
 	for i := range s.Members {
@@ -59,8 +62,8 @@ func Doubt(name string, followed, servedElsewhere bool) string {
 	case servedElsewhere:
 		return name + " has seen a sign that the absent nodes have served clients without it"
 	case !followed:
-		return name + " has had no leader since it started or its clock was set, so its disk may be from an old " +
-			"image, or the absent nodes may have served alone"
+		return name + " has restarted or its clock was set, so its disk may be from an old image, or the absent " +
+			"nodes may have served alone"
 	}
 	return ""
 }
@@ -80,6 +83,8 @@ type TakeOverRequest struct {
 	ClosePools bool
 	// AfterRestart states that no lease is missing. It counts only if no recovery is possible.
 	AfterRestart bool
+	// Credential is the hash of the caller's credential, which a minority does not withhold.
+	Credential []byte
 }
 
 // TakeOverResult is the result of a take-over.
@@ -91,6 +96,10 @@ type TakeOverResult struct {
 	// AbsentMayHaveWon is true if the arbiter does not rule out an automatic take-over by the absent node.
 	// AbsentHasWon is also true if the arbiter confirms it.
 	AbsentMayHaveWon, AbsentHasWon bool
+	// Withholds is true if credentials and labels wait for a confirmation.
+	Withholds bool
+	// Served is when this node last had a quorum, in seconds since 1970, or 0 if that is unknown.
+	Served int64
 }
 
 // Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is
@@ -103,18 +112,13 @@ func (c *TakeOverResult) Decide(w TakeOverRequest, doubt string, recovers bool) 
 	case recovers:
 		c.Doubt = doubt
 	case w.ClosePools:
-		return "a take-over can close the pools only from feature level 6 on: restore the cluster from this " +
+		return "a take-over cannot close the pools until the upgrade is finalized: restore the cluster from this " +
 			"node's data folder instead, as docs/operations/emergency.md describes"
 	case doubt != "" && !w.AfterRestart:
-		return fmt.Sprintf("%s. Addresses could then be given twice, and below feature level 6 a take-over "+
-			"cannot close the pools: start %s instead, or restore the cluster from a data folder or a backup. If "+
-			"you are sure that no disk was set back and that nobody has taken over there, repeat the command with "+
+		return fmt.Sprintf("%s. Addresses could then be given twice, and a take-over cannot close the pools until "+
+			"the upgrade is finalized: start %s instead, or restore the cluster from a data folder or a backup. "+
+			"If you are sure that no disk was set back and that nobody has taken over there, repeat the command with "+
 			"--after-restart", doubt, humanize.List(c.Absent, "and"))
 	}
 	return ""
-}
-
-func (s *Site) answer(voters Set) string {
-	verb := humanize.Plural(voters.Len(), "answers", "answer")
-	return fmt.Sprintf("%d of %d voters %s", voters.Len(), s.voters.Len(), verb)
 }
