@@ -5,6 +5,8 @@
 //	evidence_test.go the log of a world, and the files that a failure leaves
 //	draw_test.go     a seed draws a story
 //	drawpair_test.go a seed draws a story of two nodes with an arbiter
+//	drawminority_test.go a seed draws a story of take-overs without a majority
+//	minority_test.go the steps for such take-overs
 //	story_test.go    the steps of a story, and the player
 //	operator_test.go the steps that are commands of an operator
 //	alarms_test.go   the steps that expect alarms and readiness
@@ -52,6 +54,17 @@
 //
 // Limits: a frozen machine is cut off from its partner, the clients and the arbiter, but its timers run. Only
 // a winner's take-over really stalls.
+//
+// # Minorities
+//
+// TestMinorities draws worlds of two to five nodes, in which fewer than half of the nodes take over. The
+// survivors keep running, restart, lag behind, or start from an old image. Their disks may be slow, and their
+// power may fail during the command. The absent nodes return in any order, or form a majority of their own.
+// The stories minority-*.story play one situation each.
+//
+//	go test ./test/stories -run Minorities -v -timeout 0 -worlds 500 -from 1
+//
+// Limit: while two sides have a quorum, clients reach only one of them, because safety.md excepts the rest.
 //
 // # Connections between components
 //

@@ -39,15 +39,21 @@ func insistFor(limit time.Duration, command func(context.Context) error) error {
 	}
 }
 
-// onLeader insists on a command on the machine that leads.
+// onLeader insists on a command on the machine that leads. A machine that is being removed does not count if
+// another one leads too.
 func (w *world) onLeader(command func(context.Context, *process) error) error {
 	return insist(func(ctx context.Context) error {
+		var leader *process
 		for _, m := range w.machines {
-			if p := m.running.Load(); p != nil && !m.spare && p.Cluster().Leads() {
-				return command(ctx, p)
+			p := m.running.Load()
+			if p != nil && !m.spare && p.Cluster().Leads() && (leader == nil || leader.m.leaving.Load()) {
+				leader = p
 			}
 		}
-		return errors.New("no node leads")
+		if leader == nil {
+			return errors.New("no node leads")
+		}
+		return command(ctx, leader)
 	})
 }
 
@@ -180,7 +186,7 @@ func (m *machine) askRemoval() error {
 	})
 }
 
-// takeOver insists on a take-over, unless the node has done one by itself.
+// takeOver insists on a take-over, unless the node has done one already.
 func (m *machine) takeOver() error { return m.takeOverWithin(pairPatience) }
 
 // takeOverAtOnce requires that the command does not wait for the other node to stop asking.
@@ -188,7 +194,7 @@ func (m *machine) takeOverAtOnce() error { return m.takeOverWithin(servedWithin)
 
 func (m *machine) takeOverWithin(limit time.Duration) error {
 	return insistFor(limit, func(ctx context.Context) error {
-		if m.w.arbiter != nil && m.leads() && m.isOnlyVoter() {
+		if p := m.running.Load(); m.w.arbiter != nil && m.leads() && m.isOnlyVoter() || hasTakenOver(p) {
 			return nil
 		}
 		return m.running.Load().call(func(conn *grpc.ClientConn) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
+	"port67/storage/access"
 	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
 )
@@ -27,7 +29,7 @@ const (
 )
 
 func (w *world) pairStep(verb string, args []string) error {
-	if w.arbiter == nil {
+	if w.arbiter == nil && !(w.rivals && verb == "served") {
 		return errors.New("this step needs use-arbiter: see story_test.go")
 	}
 	switch verb {
@@ -52,10 +54,15 @@ func (w *world) pairStep(verb string, args []string) error {
 	return nil
 }
 
-// switchOnRivals starts clients of both families that compete for small pools. Each reaches only one node.
+// switchOnRivals starts clients of both families that compete for small pools. In a pair with an arbiter,
+// each reaches only one node.
 func (w *world) switchOnRivals() {
 	for i := range 8 {
-		go w.sendVisitors(tight, i%2 == 0, w.machines[i/2%2].address)
+		var only netip.Addr
+		if w.arbiter != nil {
+			only = w.machines[i/2%2].address
+		}
+		go w.sendVisitors(tight, i%2 == 0, only)
 	}
 }
 
@@ -242,7 +249,7 @@ func (m *machine) tryTakeOver() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), pairPatience)
 	defer cancel()
-	result, err := p.Cluster().TakeOver(ctx, redundancy.TakeOverRequest{})
+	result, err := p.Cluster().TakeOver(ctx, redundancy.TakeOverRequest{Credential: new(access.AdminCertificate())[:]})
 	m.w.log.Info("TRIED", "machine", m.name, "doubt", result.Doubt, "error", err)
 	switch {
 	case err != nil:

@@ -107,6 +107,20 @@ import (
 //	served              new clients of both families must get addresses within 10 s
 //	no-take-over        no node has taken over automatically so far
 //
+// These steps are for take-overs without a majority. With rivals, the step served needs no arbiter:
+//
+//	ask-take-over n1   begins the command, and does not wait
+//	refuses n1         for 5 s, this node refuses a take-over because of a member that it does not know
+//	open-pools n1      ends the recovery with probes
+//	opens n1           within a minute, the pools with the shortest leases are open
+//	counts-members n1  the status of this node lists no machine twice
+//	stays-open n1      this node is in no recovery, and begins none within 5 s
+//	reconnect          ends all cuts, but no other fault
+//	rejoined n1        this node has become a new member; keeps-id n1: it has not
+//	note-index n1      notes the log index of this node; above n1: this node's index is higher
+//	withholds n1       admin.crt works on this node only after a confirmation, which this step gives
+//	confirm n1         releases the withheld credentials
+//
 // machineSteps are the other steps. They apply to each named machine in turn.
 var machineSteps = map[string]func(*machine) error{
 	"witness":          func(m *machine) error { m.settings.Witness = true; return nil },
@@ -153,6 +167,18 @@ var machineSteps = map[string]func(*machine) error{
 	"asks":             expectAsking(true),
 	"asks-no-more":     expectAsking(false),
 	"recovers":         (*machine).expectRecovery,
+	"ask-take-over":    (*machine).askTakeOver,
+	"refuses":          (*machine).expectStranger,
+	"open-pools":       (*machine).openPools,
+	"opens":            (*machine).awaitOpenPool,
+	"counts-members":   (*machine).expectMembersOnce,
+	"stays-open":       (*machine).expectNoRecovery,
+	"rejoined":         expectRejoined(true),
+	"keeps-id":         expectRejoined(false),
+	"note-index":       (*machine).noteIndex,
+	"above":            (*machine).expectHigherIndex,
+	"confirm":          (*machine).confirm,
+	"withholds":        (*machine).expectWithheld,
 }
 
 // world is the site in which one story plays.
@@ -180,6 +206,7 @@ type world struct {
 	empty   bool
 	lease   string
 	ledTerm uint64 // at the last step lead
+	index   uint64 // at the last step note-index
 	folders int
 	backup  *storage.State
 	image   image
@@ -305,7 +332,7 @@ func (w *world) setUp(verb string, args []string) (err error) {
 }
 
 func (w *world) step(verb string, args []string) (err error) {
-	if slices.Contains([]string{"cut", "reject", "mend", "crash-others"}, verb) || machineSteps[verb] != nil {
+	if slices.Contains([]string{"cut", "reject", "mend", "reconnect", "crash-others"}, verb) || machineSteps[verb] != nil {
 		w.disturbed.Store(math.MaxInt64)
 		defer func() { w.disturbed.Store(int64(w.now())) }()
 	}
@@ -339,6 +366,8 @@ func (w *world) step(verb string, args []string) (err error) {
 		return w.cutStep(verb)
 	case "mend":
 		w.mend()
+	case "reconnect":
+		w.net.mend()
 	case "apply":
 		return w.apply(value)
 	case "alarms":

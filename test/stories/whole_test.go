@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	worlds  = flag.Uint64("worlds", 0, "number of worlds that TestWorlds and TestPairs draw")
+	worlds  = flag.Uint64("worlds", 0, "number of worlds that each test of worlds draws")
 	from    = flag.Uint64("from", 1, "seed of the first world")
 	stories = flag.String("stories", "testdata/*.story", "files that TestStories plays")
 	logs    = flag.Bool("logs", false, "print the log of the nodes and clients of a failed world")
@@ -58,6 +58,9 @@ func TestWorlds(t *testing.T) { playWorlds(t, draw) }
 
 // TestPairs plays short worlds of two nodes with an arbiter.
 func TestPairs(t *testing.T) { playWorlds(t, drawPair) }
+
+// TestMinorities plays short worlds in which fewer than half of the nodes take over.
+func TestMinorities(t *testing.T) { playWorlds(t, drawMinority) }
 
 func playWorlds(t *testing.T, draw func(seed uint64) string) {
 	count := *worlds
