@@ -83,6 +83,7 @@ var played = map[string]string{
 	"cluster/salvage/salvage.go": fromFolder,
 	"cluster/found.go":           "cluster.prepare",
 	"cluster/forward.go":         "prepares only a configuration",
+	"cluster/newhistory.go":      "changes only numbers and credentials; test/stories plays it on real nodes",
 	"cluster/noquorum.go":        "the copy of a node without a quorum, as in alone.go",
 	"cluster/replica.go":         "a node's own snapshot, as in node.restore",
 }
