@@ -110,11 +110,11 @@ func (t *Table) first(set int, w *FreeQuery, accept func(netip.Addr) bool) (neti
 func (t *Table) next(set int, lo, hi uint32, w *FreeQuery) (uint32, bool) {
 	all := AllBuckets()
 	for {
-		n, ok := t.leases.next(set, lo, hi, &w.Buckets, w.Beside)
+		n, ok := blocksOf(&t.leases).next(set, lo, hi, &w.Buckets, w.Beside)
 		if !ok || w.Reserved == nil {
 			return n, ok
 		}
-		if lo, ok = w.Reserved.block().next(0, n, hi, &all, nil); !ok || lo == n {
+		if lo, ok = blocksIn(w.Reserved).next(0, n, hi, &all, nil); !ok || lo == n {
 			return n, ok
 		}
 	}
@@ -236,9 +236,9 @@ func (t *Table) firstUnit(set int, s *unitSearch, accept func(netip.Addr) bool) 
 
 // nextUnit is next for IPv6.
 func (t *Table) nextUnit(set int, lo, hi unit, s *unitSearch) (unit, bool) {
-	all, reserved := AllBuckets(), s.Reserved.of(s.Bits)
+	all, reserved := AllBuckets(), regionsIn(s.Reserved, s.Bits)
 	for {
-		u, ok := nextUnit(t.units[s.Bits], set, s.Beside.of(s.Bits), lo, hi, &s.Buckets)
+		u, ok := nextUnit(regionsOf(t)[s.Bits], set, regionsIn(s.Beside, s.Bits), lo, hi, &s.Buckets)
 		if !ok || reserved == nil {
 			return u, ok
 		}

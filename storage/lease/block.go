@@ -201,7 +201,7 @@ func (b *block[T]) next(set int, lo, hi uint32, buckets *BucketSet, beside *Spac
 	if lo > hi {
 		return 0, false
 	}
-	return b.nextOf(set, beside.block(), span{addressBits, 0, uint64(lo), uint64(hi)}, buckets)
+	return b.nextOf(set, blocksIn(beside), span{addressBits, 0, uint64(lo), uint64(hi)}, buckets)
 }
 
 // span is the 2^width addresses starting at base, limited to the range from lo to hi, inclusive.

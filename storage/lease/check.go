@@ -61,8 +61,8 @@ func (t *Table) Check() []error {
 	equal("leases due", uint64(t.due.len()), members[held])
 	equal("declined leases", uint64(tree.Of(t.declined).Len()), declined)
 	for i := range members {
-		n := uint64(t.leases.count(i))
-		for _, r := range t.units { //lint:sorted a sum
+		n := uint64(blocksOf(&t.leases).count(i))
+		for _, r := range regionsOf(t) { //lint:sorted a sum
 			n += uint64(r.taken(i))
 		}
 		equal(fmt.Sprint("addresses in set ", i), n, members[i])

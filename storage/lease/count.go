@@ -252,9 +252,9 @@ func (t *Table) Held(r Range, bits uint8, but *Space) uint64 { return t.within(h
 // held prefixes of that length. It is an upper bound on Held for any range.
 func (t *Table) HeldAnywhere(six bool, bits uint8) uint64 {
 	if !six {
-		return uint64(t.leases.count(held))
+		return uint64(blocksOf(&t.leases).count(held))
 	}
-	return uint64(t.units[bits].taken(held))
+	return uint64(regionsOf(t)[bits].taken(held))
 }
 
 // within returns the number of addresses of r, or prefixes of that length, that are in a set. IPv4 addresses
@@ -263,10 +263,10 @@ func (t *Table) within(set int, r Range, bits uint8, but *Space) uint64 {
 	lo, ok := number(r.First)
 	hi, ok2 := number(r.Last)
 	if ok && ok2 && lo <= hi {
-		return t.leases.withinBut(set, but.block(), span{addressBits, 0, uint64(lo), uint64(hi)})
+		return blocksOf(&t.leases).withinBut(set, blocksIn(but), span{addressBits, 0, uint64(lo), uint64(hi)})
 	}
 	if ok || ok2 || !r.First.IsValid() || !r.Last.IsValid() {
 		return 0
 	}
-	return t.units[bits].within(set, unitOf(r.First, bits), unitOf(r.Last, bits))
+	return regionsOf(t)[bits].within(set, unitOf(r.First, bits), unitOf(r.Last, bits))
 }

@@ -13,7 +13,7 @@ func (t *Table) share() *Table {
 	out := NewTable()
 	out.leases = t.leases.freeze()
 	out.leases.owner = new(owner)
-	out.units = maps.Clone(t.units)
+	out.units = maps.Clone(regionsOf(t))
 	t.owner = new(owner)
 	out.due, out.past, out.pastMost = t.due.share(), t.past.share(), t.pastMost
 	out.declined, out.shared = tree.Copy(t.declined), tree.Copy(t.shared)
@@ -71,7 +71,7 @@ type fixedIndex struct {
 
 func newFixedIndex(t *Table) *fixedIndex {
 	x := new(fixedIndex)
-	x.four.expected = int(t.leases.count(known))
+	x.four.expected = int(blocksOf(&t.leases).count(known))
 	x.six.expected = t.Len() - x.four.expected
 	return x
 }

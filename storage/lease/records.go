@@ -14,9 +14,9 @@ import (
 // Leased IPv4 addresses lie in ranges, so their leases are stored in blocks, which add 24 bytes per lease and
 // record the sets of each address. IPv6 addresses are sparse, so their leases are stored in a B-tree.
 type records struct {
-	*block[[sets]tally]        // the root; nil: no IPv4 address has a lease
-	owner               *owner // replaced by each freeze
-	six                 tree.Tree[record6]
+	four  any    // see blocksOf
+	owner *owner // replaced by each freeze
+	six   tree.Tree[record6]
 }
 
 // The sets to which an address can belong.
@@ -63,12 +63,12 @@ func newRecords() records {
 
 // freeze returns the current content of r in O(1). Later changes copy the parts that they modify.
 func (r *records) freeze() records {
-	frozen := records{block: r.block, six: tree.Copy(r.six)}
+	frozen := records{four: r.four, six: tree.Copy(r.six)}
 	r.owner = new(owner)
 	return frozen
 }
 
-func (r *records) len() int { return int(r.count(known)) + tree.Of(r.six).Len() }
+func (r *records) len() int { return int(blocksOf(r).count(known)) + tree.Of(r.six).Len() }
 
 // get returns the record of a, empty if it has none.
 func (r *records) get(a netip.Addr) string {
@@ -80,7 +80,7 @@ func (r *records) get(a netip.Addr) string {
 		found, _ := tree.Of(r.six).Get(place6(a))
 		return found.record
 	}
-	leaf := r.leaf(n)
+	leaf := blocksOf(r).leaf(n)
 	if leaf == nil || leaf.sets[known].free.Has(uint8(n)) {
 		return ""
 	}
@@ -93,7 +93,7 @@ func (b *block[T]) rank(octet uint8) int { return b.sets[known].rank(int(octet))
 // move puts an address that has a lease into exactly the sets in is.
 func (r *records) move(a netip.Addr, is membership) {
 	if n, ok := number(a); ok {
-		r.block, _ = r.set(addressBits, n, is, r.owner)
+		r.four, _ = blocksOf(r).set(addressBits, n, is, r.owner)
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *records) put(a netip.Addr, bits uint8, s stored, is membership) (old st
 		return was.record
 	}
 	r.move(a, is)
-	leaf := r.leaf(n)
+	leaf := blocksOf(r).leaf(n)
 	i := leaf.rank(uint8(n))
 	if len(leaf.records) < int(leaf.count(known)) {
 		leaf.records = slices.Insert(leaf.records, i, s)
@@ -123,11 +123,11 @@ func (r *records) remove(a netip.Addr) (old string) {
 		was, _ := tree.Of(r.six).Delete(place6(a))
 		return was.record
 	}
-	if !r.has(known, n) {
+	if !blocksOf(r).has(known, n) {
 		return ""
 	}
 	old = r.put(a, 0, stored{}, 1<<known) // This makes r the owner of the block.
-	leaf := r.leaf(n)
+	leaf := blocksOf(r).leaf(n)
 	i := leaf.rank(uint8(n))
 	leaf.records = slices.Delete(leaf.records, i, i+1)
 	r.move(a, 0)
@@ -173,7 +173,7 @@ func (r *records) all(a netip.Addr) iter.Seq[string] {
 func (r *records) runs(a netip.Addr) iter.Seq[[]stored] {
 	return func(yield func([]stored) bool) {
 		if n, ok := number(a); ok || !a.IsValid() {
-			if !r.each(addressBits, 0, uint64(n), yield) {
+			if !blocksOf(r).each(addressBits, 0, uint64(n), yield) {
 				return
 			}
 		}

@@ -9,14 +9,14 @@ import (
 // Space that shares most of its memory with the unchanged original, so concurrent reads are safe. A nil Space
 // is empty. A prefix in a Space does not include the addresses or longer prefixes within it.
 type Space struct {
-	root *block[[1]tally]
+	four any // see blocksIn
 	six  []layer
 }
 
 // layer holds a Space's IPv6 units of one length.
 type layer struct {
 	bits uint8
-	root *region[[1]tally]
+	root any // see regionsIn
 }
 
 // Ledger is a mutable Space that copies only the parts that a reader may be using. It keeps empty IPv4
@@ -100,20 +100,20 @@ func (s *Space) set(a netip.Addr, bits uint8, in bool, who *owner) {
 		is = 1
 	}
 	if n, ok := number(a); ok {
-		s.root, _ = s.root.set(addressBits, n, is, who)
+		s.four, _ = blocksIn(s).set(addressBits, n, is, who)
 		return
 	}
 	i := slices.IndexFunc(s.six, func(l layer) bool { return l.bits == bits })
 	if i < 0 {
 		i, s.six = len(s.six), append(s.six, layer{bits: bits})
 	}
-	s.six[i].root, _ = s.six[i].root.set(unitOf(a, bits), is, who)
+	s.six[i].root, _ = regionsIn(s, bits).set(unitOf(a, bits), is, who)
 }
 
 // Has reports whether a is in s.
 func (s *Space) Has(a netip.Addr) bool {
 	if n, ok := number(a); ok {
-		return s.block().has(0, n)
+		return blocksIn(s).has(0, n)
 	}
 	return s.HasPrefix(a, 0)
 }
@@ -121,28 +121,9 @@ func (s *Space) Has(a netip.Addr) bool {
 // HasPrefix reports whether the prefix of that length that begins at a is in s; a itself if bits is 0.
 func (s *Space) HasPrefix(a netip.Addr, bits uint8) bool {
 	if n, ok := number(a); ok {
-		return s.block().has(0, n)
+		return blocksIn(s).has(0, n)
 	}
-	return a.IsValid() && s.of(bits).in(0, unitOf(a, bits))
-}
-
-// of returns the root region of the IPv6 units of one length in s.
-func (s *Space) of(bits uint8) *region[[1]tally] {
-	if s != nil {
-		for i := range s.six {
-			if s.six[i].bits == bits {
-				return s.six[i].root
-			}
-		}
-	}
-	return nil
-}
-
-func (s *Space) block() *block[[1]tally] {
-	if s == nil {
-		return nil
-	}
-	return s.root
+	return a.IsValid() && regionsIn(s, bits).in(0, unitOf(a, bits))
 }
 
 // Range is all addresses from First to Last, both included and of one family.
@@ -166,7 +147,7 @@ func (s *Space) Within(r Range) uint64 {
 	if !ok || !ok2 {
 		return 0
 	}
-	return s.block().within(0, lo, hi)
+	return blocksIn(s).within(0, lo, hi)
 }
 
 // Cut returns the parts of the IPv6 range r that are outside holes, in ascending order. The parts consist of

@@ -26,7 +26,7 @@ type Table struct {
 
 	// The IPv6 indexes: the units in each set, and the past leases by the time at which they became free.
 	// Apart can share them, because only changes to the Table modify them.
-	units    regionRoots[[sets]tally]
+	units    any // see regionsOf
 	owner    *owner
 	past     *index
 	pastMost int
@@ -170,7 +170,7 @@ func (t *Table) put(l *Lease, record string) {
 	}
 	if l.Addr.Is6() {
 		t.makeRoom(l)
-		t.units.set(unitOf(l.Addr, l.Bits), l.Bits, t.sets(l), t.owner)
+		regionsOf(t).set(unitOf(l.Addr, l.Bits), l.Bits, t.sets(l), t.owner)
 	}
 	before := t.leases.put(l.Addr, l.Bits, stored{record, l.signature()}, t.sets(l))
 	if before == record {
@@ -216,7 +216,7 @@ func (t *Table) Delete(a netip.Addr) {
 	}
 	old := read(record)
 	if a.Is6() {
-		t.units.set(unitOf(a, old.Bits), old.Bits, 0, t.owner)
+		regionsOf(t).set(unitOf(a, old.Bits), old.Bits, 0, t.owner)
 		t.past.remove(uint64(old.FreeFrom()), a)
 	}
 	t.digest(record, "")
@@ -323,7 +323,7 @@ func (t *Table) Advance(now Instant, limit int) {
 		t.moved = expiryCursor{at, a}
 		if a.Is6() {
 			l, _ := t.Get(a)
-			t.units.set(unitOf(a, l.Bits), l.Bits, 1<<known, t.owner)
+			regionsOf(t).set(unitOf(a, l.Bits), l.Bits, 1<<known, t.owner)
 			t.remember(at, a)
 		}
 	}
