@@ -315,7 +315,7 @@ func (s *spaceMonitor) admit(c storage.Command) error {
 	if !s.known || s.last.Free >= fullFloor {
 		return nil
 	}
-	if policy.Routine(c) {
+	if storage.Routine(c) {
 		return fmt.Errorf("%w: "+allStopped, storage.ErrOverloaded, s.last.Free>>10)
 	}
 	return nil

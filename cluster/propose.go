@@ -13,7 +13,6 @@ import (
 	"port67/cluster/clustertime"
 	"port67/cluster/health"
 	"port67/cluster/logcodec"
-	"port67/cluster/policy"
 	"port67/internal/wallclock"
 	"port67/storage"
 )
@@ -439,7 +438,7 @@ func encodable(batch []*proposal) (again []*proposal) {
 // for a retry, and fails the others with ErrUnknown.
 func retryUnknown(batch []*proposal) (again []*proposal) {
 	for _, p := range batch {
-		if !policy.Idempotent(p.command) {
+		if !storage.Idempotent(p.command) {
 			p.end(storage.Result{}, storage.ErrUnknown)
 			continue
 		}

@@ -169,13 +169,7 @@ func (s *State) dispatch(c Command) Result {
 	case EndWaits:
 		return s.endWaits(c)
 	case Batch:
-		return s.joint(c)
-	}
-	return s.dispatchCluster(c)
-}
-
-func (s *State) dispatchCluster(c Command) Result {
-	switch c := c.(type) {
+		return s.batch(c)
 	case SetBuckets:
 		return s.setBuckets(c)
 	case PutNode:

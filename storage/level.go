@@ -23,48 +23,8 @@ func (s *State) before(f uint32) bool { return s.level < f }
 // commandLevels has a row for each kind of command, and a row for each field or value that came later than
 // its kind. A command needs the highest level of all rows that match it, so the order of the rows does not
 // matter. The keys of a configuration name their feature in config.Key.Since.
-var commandLevels = []levelRow{
-	kind[Offer](feature.First, ""),
-	kind[Bind](feature.First, ""),
-	kind[Extend](feature.First, ""),
-	kind[Release](feature.First, ""),
-	kind[Decline](feature.First, ""),
-	kind[Conflict](feature.First, ""),
-	kind[Tick](feature.First, ""),
-	kind[SetConfig](feature.First, ""),
-	kind[DeleteLease](feature.First, ""),
-	kind[ReleaseLease](feature.First, ""),
-	kind[TakeLease](feature.First, ""),
-	kind[ClearDeclined](feature.First, ""),
-	kind[AdvanceTime](feature.First, ""),
-	kind[EndRecovery](feature.First, ""),
-	kind[SetBuckets](feature.First, ""),
-	kind[Found](feature.First, ""),
-	kind[PutNode](feature.First, ""),
-	kind[RemoveNode](feature.First, ""),
-	kind[ReplaceNode](feature.First, ""),
-	kind[DrainNode](feature.First, ""),
-	kind[AddToken](feature.First, ""),
-	kind[UseToken](feature.First, ""),
-	kind[PutAccount](feature.First, ""),
-	kind[DeleteAccount](feature.First, ""),
-	kind[AddAPIToken](feature.First, ""),
-	kind[RevokeAPIToken](feature.First, ""),
-	kind[SetLevel](feature.First, ""),
-	kind[Checkpoint](feature.First, ""),
-
-	kind[Batch](feature.IPv6, "IPv6"),
-	kind[LeadZones](feature.Zones, "a DNS update"),
-	kind[NoteRecords](feature.Zones, "a DNS update"),
-	kind[RetryNames](feature.Zones, "a DNS update"),
-	kind[PutZoneKey](feature.Zones, "a key for DNS updates"),
-	kind[DeleteZoneKey](feature.Zones, "a key for DNS updates"),
-	kind[ChangeReservations](feature.Records, "a reservation outside the configuration"),
-	kind[NoteReceivers](feature.Receivers, "an event receiver"),
-	kind[PutReceiverKey](feature.Receivers, "an event receiver"),
-	kind[DeleteReceiverKey](feature.Receivers, "an event receiver"),
-	kind[ResumeReceiver](feature.Receivers, "an event receiver"),
-	{feature.IPv6, "IPv6", forIA, nil},
+var commandLevels = append(levelsOfKinds(), []levelRow{
+	{feature.IPv6, "IPv6", forIA},
 	when(feature.LargeConfigs, "a text of more than 4 MiB", SetConfig.large),
 	whenClient(feature.VaryingIDs, "a varying client identifier", func(c Client) bool { return c.Varies }),
 	whenClient(feature.Names, "a client that wants no name", func(c Client) bool { return c.Unnamed }),
@@ -75,16 +35,11 @@ var commandLevels = []levelRow{
 	whenClient(feature.Clients, "an IA that replaces another IA", func(c Client) bool { return c.Succeeds }),
 	when(feature.Restore, "the wall time of a checkpoint", func(c Checkpoint) bool { return c.Wall != 0 }),
 
-	kind[ChangeAuthority](feature.Authorities, "replacing the certificate authority"),
 	when(feature.Authorities, "the authority of a client certificate",
 		func(c AddAPIToken) bool { return c.Token.Authority != [32]byte{} }),
 	when(feature.Makers, "the parent of a login",
 		func(c AddAPIToken) bool { return c.Token.Parent != [32]byte{} }),
 	when(feature.Makers, "the makers of a join token", func(c AddToken) bool { return len(c.Makers) > 0 }),
-	kind[Conclude](feature.Conclusions, "the end of an action in the audit trail"),
-	kind[NoteSource](feature.Sources, "a reservation source"),
-	kind[PauseSource](feature.Sources, "a reservation source"),
-	kind[PutSourceKey](feature.Sources, "a reservation source"),
 	when(feature.Sources, "a reservation source", ChangeReservations.bySource),
 	when(feature.FirmLeases, "a conditional deletion", func(c DeleteLease) bool { return c.Seen != Stage{} }),
 	when(feature.Rooms, "a room or a witness", func(c Found) bool { return c.Node.placed() }),
@@ -96,9 +51,6 @@ var commandLevels = []levelRow{
 	when(feature.NodeAddresses6, "a node with IPv6", func(c UseToken) bool { return c.Node.hasIPv6() }),
 	when(feature.NodeAddresses6, "a node with IPv6", func(c ReplaceNode) bool { return c.Node.hasIPv6() }),
 
-	kind[BeginRecovery](feature.TakeOverRecovery, "a recovery after a take-over"),
-	kind[EndWaits](feature.WithoutQuorum, "a reservation without a quorum"),
-	kind[ForgetOldMembers](feature.TakeOverRecovery, "the search for old nodes"),
 	when(feature.TakeOverRecovery, "the search for old nodes", func(c RemoveNode) bool { return c.Sought }),
 
 	when(feature.Recoveries, "the return after a take-over",
@@ -112,35 +64,29 @@ var commandLevels = []levelRow{
 	whenClient(feature.HeldMoves, "an offer that is in use", func(c Client) bool { return c.OfferInUse }),
 	when(feature.Cards, "a quarantine for all cards", func(c Decline) bool { return c.ByOperator }),
 
-	kind[ConfirmRestore](feature.CautiousRestore, "the confirmation of a restore"),
-
-	kind[SetTicket](feature.Tickets, "an arbiter"),
-	kind[NoteFile](feature.LastFiles, "the last file of an account"),
-
 	when(feature.VendorClasses, "a vendor class", func(c Bind) bool { return c.VendorClass != "" }),
 	when(feature.VendorClasses, "a vendor class", func(c Extend) bool { return c.VendorClass != "" }),
 
-	kind[NoteSync](feature.SyncResults, "the result of dhcpctl sync"),
-
 	when(feature.Minorities, "a new member after a take-over", func(c ReplaceNode) bool { return c.Outdone }),
-}
+}...)
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.
 type levelRow struct {
 	level   uint32
 	what    string
 	matches func(Command) bool
-	kind    Command // the zero command if the row is for a whole kind, otherwise nil
 }
 
-// kind returns the row for all commands of type C.
-func kind[C Command](level uint32, what string) levelRow {
-	return levelRow{level, what, func(c Command) bool { _, ok := c.(C); return ok }, *new(C)}
+func levelsOfKinds() (rows []levelRow) {
+	for _, k := range commandKinds {
+		rows = append(rows, k.levelRow)
+	}
+	return rows
 }
 
 // when returns the row for the commands of type C that use a feature.
 func when[C Command](level uint32, what string, uses func(C) bool) levelRow {
-	return levelRow{level, what, func(c Command) bool { _, ok := c.(C); return ok && uses(c.(C)) }, nil}
+	return levelRow{level, what, func(c Command) bool { _, ok := c.(C); return ok && uses(c.(C)) }}
 }
 
 // whenClient returns the row for the commands whose Client uses a feature.
@@ -155,7 +101,7 @@ func whenClient(level uint32, what string, uses func(Client) bool) levelRow {
 			return uses(c.Client)
 		}
 		return false
-	}, nil}
+	}}
 }
 
 // forIA reports whether c is for an IA or a prefix. An IPv6 address alone needs no higher level, because no

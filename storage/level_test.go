@@ -24,15 +24,14 @@ type use struct {
 	set   func(command reflect.Value)
 }
 
-// commandKinds returns the zero value of every kind of command, except Audited. It reads the source, so that no kind
+// zeroCommands returns the zero value of every kind of command, except Audited. It reads the source, so that no kind
 // can be forgotten.
-func commandKinds(t *testing.T) (out []Command) {
+func zeroCommands(t *testing.T) (out []Command) {
 	t.Helper()
 	found := map[string]bool{"Audited": true}
-	for _, row := range commandLevels {
-		if row.kind != nil {
-			out, found[reflect.TypeOf(row.kind).Name()] = append(out, row.kind), true
-		}
+	for _, row := range commandKinds {
+		out = append(out, row.zero)
+		found[reflect.TypeOf(row.zero).Name()] = true
 	}
 	files, _ := filepath.Glob("*.go")
 	for _, file := range files {
@@ -42,7 +41,7 @@ func commandKinds(t *testing.T) (out []Command) {
 		}
 		for _, m := range regexp.MustCompile(`(?m)^func \((?:\w+ )?(\w+)\) command\(\)`).FindAllSubmatch(source, -1) {
 			if name := string(m[1]); !found[name] && !strings.HasSuffix(file, "_test.go") {
-				t.Errorf("%s: the command %s has no row in commandLevels", file, name)
+				t.Errorf("%s: the command %s has no row in commandKinds", file, name)
 			}
 		}
 	}
@@ -220,10 +219,10 @@ func gated(c Command, level uint32) error {
 }
 
 // Every command, field and key needs the level of the release that introduced it, in every place where it can
-// be. A new one needs Level: give it a row in commandLevels, or a Since in its config.Key.
+// be. A new one needs Level: give it a row in commandKinds or commandLevels, or a Since in its config.Key.
 func TestLevel_P16_EveryCommandFieldAndKeyHasItsLevel(t *testing.T) {
 	r, used := readReleased(t), make([]bool, len(commandLevels))
-	for _, kind := range append(commandKinds(t), Audited{}) {
+	for _, kind := range append(zeroCommands(t), Audited{}) {
 		for _, u := range r.usesOf(kind) {
 			c := commandWith(kind, u)
 			if a, ok := c.(Audited); ok {
@@ -264,7 +263,7 @@ func TestLevel_P16_RefusedNextToEveryLowerFeature(t *testing.T) {
 		command Command
 	}
 	var parts []part
-	for _, kind := range commandKinds(t) {
+	for _, kind := range zeroCommands(t) {
 		uses := r.usesOf(kind)
 		for _, u := range uses {
 			lower := slices.DeleteFunc(slices.Clone(uses), func(o use) bool { return o.level >= u.level })

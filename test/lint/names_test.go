@@ -21,7 +21,13 @@ var exceptions = map[string]string{
 	"test/bench columns":  wrapped,
 	"test/lab columns":    wrapped,
 	"ops/load columns":    wrapped,
+
+	"storage/apply.go dispatch":                       table,
+	"cluster/logcodec/encodecommand.go encodeCommand": table,
+	"cluster/logcodec/decodecommand.go command":       table,
 }
+
+const table = "a table with one case for each kind of command"
 
 const wrapped = "lines of up to 117 columns that predate the check"
 

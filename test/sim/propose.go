@@ -63,7 +63,7 @@ func (n *node) Propose(ctx context.Context, c storage.Command) (storage.Result, 
 		case !p.settled || errors.Is(p.err, storage.ErrUnknown):
 			p.then = nil
 			doubtful = true
-			if !policy.Idempotent(c) {
+			if !storage.Idempotent(c) {
 				return storage.Result{}, storage.ErrUnknown
 			}
 		}
@@ -179,7 +179,7 @@ func (n *node) admitted(batch []*proposal) []*proposal {
 	for _, p := range batch {
 		switch {
 		case level > 0 && needs(p.command) > level, short && policy.Binds(p.command),
-			n.space == full && policy.Routine(p.command):
+			n.space == full && storage.Routine(p.command):
 			p.settle(storage.Result{}, storage.ErrOverloaded)
 		default:
 			kept = append(kept, p)
