@@ -7,6 +7,7 @@ import (
 	"port67/server/dhcp/classify"
 	"port67/server/dhcp6"
 	"port67/storage/config"
+	"port67/storage/option/opt6"
 )
 
 // Of6 implements dhcp6.Classes.
@@ -20,15 +21,6 @@ func (s *classSet) Of6(q *dhcp6.Query, in *dhcp.Ingress, hardware, relayInfo str
 	}, known)
 }
 
-// The DHCPv6 options that have a DHCPv4 equivalent, and those that a dhcp6.Query stores in separate fields.
-const (
-	optClientID6     = 1
-	optServerID6     = 2
-	optUserClass6    = 15
-	optVendorClass6  = 16
-	optArchitecture6 = 61
-)
-
 // dhcp4Adapter presents a DHCPv6 client's firmware, operating system and host name as the equivalent DHCPv4
 // options, so that one class works for both protocols.
 type dhcp4Adapter struct{ *dhcp6.Query }
@@ -40,14 +32,14 @@ func (q dhcp4Adapter) Get(code uint8) ([]byte, bool) {
 	case 12:
 		data = []byte(q.Hostname())
 	case 60:
-		if b, _ := q.Option(optVendorClass6); len(b) > 4 { // skip the enterprise number
+		if b, _ := q.Option(opt6.VendorClass); len(b) > 4 { // skip the enterprise number
 			data, _ = cutItem(b[4:])
 		}
 	case 77:
-		b, _ := q.Option(optUserClass6)
+		b, _ := q.Option(opt6.UserClass)
 		data = userClasses(b)
 	case 93:
-		data, _ = q.Option(optArchitecture6)
+		data, _ = q.Option(opt6.Architecture)
 	}
 	return data, len(data) > 0
 }
@@ -81,8 +73,8 @@ func cutItem(b []byte) (item, rest []byte) {
 // packet6 returns the DHCPv6-specific parts of q that class expressions can read.
 func packet6(q *dhcp6.Query) *classify.Packet6 {
 	p := &classify.Packet6{DUID: q.ClientID, Options6: func(yield func(uint16, []byte) bool) {
-		if q.ClientID != nil && !yield(optClientID6, q.ClientID) ||
-			q.ServerID != nil && !yield(optServerID6, q.ServerID) {
+		if q.ClientID != nil && !yield(opt6.ClientID, q.ClientID) ||
+			q.ServerID != nil && !yield(opt6.ServerID, q.ServerID) {
 			return
 		}
 		for i := range q.IAs {

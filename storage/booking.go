@@ -6,6 +6,7 @@ import (
 	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // raise books l for span from now: B = max(B, T + k·L), R = max(R, B + grace). It never lowers B or R. pool
@@ -196,7 +197,7 @@ func (s *State) extend(c Extend) Result {
 
 // exchange returns the transaction ID to store in a lease: xid, or 0 if clients get no nonce with their ACK.
 func exchange(e *config.Effective, xid uint32) uint32 {
-	if e.NeverSend[config.OptionNonceCapable] {
+	if e.NeverSend[opt4.NonceCapable] {
 		return 0
 	}
 	return xid

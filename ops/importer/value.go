@@ -88,6 +88,3 @@ func (r *Report) SayFor(c Concern, at Place, v Verdict, why, todo string) {
 		Element: textfile.Legible(at.Element), Why: textfile.Legible(why), Todo: textfile.Legible(todo),
 	})
 }
-
-// OptionClientFQDN6 is the DHCPv6 option with the client's name (RFC 4704).
-const OptionClientFQDN6 = 39

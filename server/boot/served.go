@@ -8,6 +8,8 @@ import (
 
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // ErrNotServed is the refusal for a machine whose subnet does not boot from the nodes.
@@ -29,7 +31,6 @@ func admit(c *config.Compiled, m *config.Machine, nodes []storage.Node) error {
 // bootsByRecord reports whether r, which may be nil, is a record whose own settings can send its client to a
 // node. The subnet knows only the reservations in the configuration.
 func bootsByRecord(r *config.CompiledReservation, isNode func(netip.Addr) bool) bool {
-	const serverName, bootFile, bootURL6 = 66, 67, 59
 	if r == nil || r.Record == 0 {
 		return false
 	}
@@ -40,8 +41,8 @@ func bootsByRecord(r *config.CompiledReservation, isNode func(netip.Addr) bool) 
 		return true
 	}
 	ownFile := r.BootFile != "" && (!r.NextServer.IsValid() || strings.Contains(r.BootFile, "://"))
-	return ownFile || r.ServerName != "" || has(serverName) || has(bootFile) ||
-		slices.ContainsFunc(r.Options6, func(o config.Option6) bool { return o.Code == bootURL6 })
+	return ownFile || r.ServerName != "" || has(opt4.TFTPServer) || has(opt4.BootFile) ||
+		slices.ContainsFunc(r.Options6, func(o config.Option6) bool { return o.Code == opt6.BootFileURL })
 }
 
 // Used reports whether the nodes serve boot files to any subnet.

@@ -9,6 +9,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // A hardware address of zeros is not served, because many devices would be one client.
@@ -234,7 +235,7 @@ func bootFile(q *Query, e *config.Effective, configured string) string {
 // bootSize returns the largest datagram that a BOOTP client accepts: the size in option 57 if present,
 // otherwise the size of its request, with a vendor area of at least 64 octets (BP-006).
 func (q *Query) bootSize(in *dhcp.Ingress) int {
-	if b, _ := q.Options.Get(optMaxSize); len(b) == 2 {
+	if b, _ := q.Options.Get(opt4.MaxSize); len(b) == 2 {
 		return q.maxSize(in)
 	}
 	most := sizeMax
@@ -247,7 +248,7 @@ func (q *Query) bootSize(in *dhcp.Ingress) int {
 // bootOrder lists the options that a vendor area of 64 octets is used for, most important first (RFC 1497;
 // BP-006). It never changes.
 var bootOrder = [...]uint8{
-	optSubnetMask, optRouter, optDNS, optDomainName, optHostname, optRootPath, optBootSize, optExtensionsPath,
+	opt4.SubnetMask, opt4.Routers, opt4.DNSServers, opt4.DomainName, opt4.Hostname, opt4.RootPath, opt4.BootSize, opt4.ExtensionsPath,
 }
 
 // bootOptions returns the options of a BOOTREPLY: those of bootOrder, then all other configured options that
@@ -260,13 +261,13 @@ func (d *Decision) bootOptions(m *Message, g *grant) []ReplyOption {
 		b.value(code, rankRequested+uint16(i))
 	}
 	for _, o := range g.Options {
-		if o.Code != optV6OnlyPreferred && o.Code != optAutoConfigure {
+		if o.Code != opt4.V6OnlyPreferred && o.Code != opt4.AutoConfigure {
 			b.value(o.Code, rankUnrequested)
 		}
 	}
 	b.alwaysSent()
-	if id, _ := d.query.Options.Get(optClientID); len(id) > 0 && g.EchoClientID && g.BOOTP.AlwaysOptions {
-		b.put(optClientID, rankUnrequested, id)
+	if id, _ := d.query.Options.Get(opt4.ClientID); len(id) > 0 && g.EchoClientID && g.BOOTP.AlwaysOptions {
+		b.put(opt4.ClientID, rankUnrequested, id)
 	}
 	list := d.echo(b.list, m, false)
 	bootFileLast(list)

@@ -12,6 +12,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // bootrequest is a BOOTREQUEST of client i with the size from RFC 951, and with the magic cookie.
@@ -58,7 +59,7 @@ func TestBOOTP_BP_001_Reserved(t *testing.T) {
 	if _, ok := a.d.Proposal.Command.(storage.Bind); !ok {
 		t.Errorf("%T, want a commit before the answer", a.d.Proposal.Command)
 	}
-	wantOption(t, &m, optHostname, []byte("printer"))
+	wantOption(t, &m, opt4.Hostname, []byte("printer"))
 	w.reconfigure(func(c *config.Config) { c.NextServer = ip("10.67.0.9") })
 	if m = w.boots(bootrequest(0x51), heard("", "")).msg; m.SIAddr != ip("10.67.0.9") {
 		t.Errorf("siaddr %v, want next-server", m.SIAddr) // V4-047
@@ -106,7 +107,7 @@ func TestBOOTP_BP_002_Silence(t *testing.T) {
 		}, bootrequest(1), heard("", ""), outcome.Exhausted},
 		{"BP-019 unknown link", nil, bootrequest(1).from("10.99.0.1", ""), relayed("10.99.0.1"), outcome.UnknownLink},
 		{"BP-003 no hardware", nil, func() *Query {
-			q := bootrequest(1, with(optClientID, "a client identifier"))
+			q := bootrequest(1, with(opt4.ClientID, "a client identifier"))
 			q.CHAddr = [16]byte{}
 			return q
 		}(), heard("", ""), outcome.NoIdentity},
@@ -172,17 +173,17 @@ func TestBOOTP_BP_014_Short(t *testing.T) {
 // The same host is offered the same address over DHCP, and keeps its DHCP address in BOOTP.
 func TestBOOTP_BP_004_OneHost(t *testing.T) {
 	w := bootWorld(t, nil)
-	first := w.boots(bootrequest(1, with(optClientID, "one")), heard("", "")).msg.YIAddr
-	if a := w.boots(bootrequest(1, with(optClientID, "another")), heard("", "")).msg.YIAddr; a != first {
+	first := w.boots(bootrequest(1, with(opt4.ClientID, "one")), heard("", "")).msg.YIAddr
+	if a := w.boots(bootrequest(1, with(opt4.ClientID, "another")), heard("", "")).msg.YIAddr; a != first {
 		t.Errorf("%v with another identifier, want %v", a, first)
 	}
-	offer := w.exchange(query(Discover, 1, with(optClientID, "a third")), heard("", ""))
+	offer := w.exchange(query(Discover, 1, with(opt4.ClientID, "a third")), heard("", ""))
 	if offer.msg.YIAddr != first || !offer.d.Answer.Firm {
 		t.Errorf("%v offered in DHCP, firm %t; want %v", offer.msg.YIAddr, offer.d.Answer.Firm, first)
 	}
-	ack := w.exchange(query(Request, 1, with(optClientID, "a third"), with(optRequestedAddress, first),
-		with(optServerID, addrN1)), heard("", ""))
-	wantOption(t, &ack.msg, optLeaseTime, seconds(3600))
+	ack := w.exchange(query(Request, 1, with(opt4.ClientID, "a third"), with(opt4.RequestedAddress, first),
+		with(opt4.ServerID, addrN1)), heard("", ""))
+	wantOption(t, &ack.msg, opt4.LeaseTime, seconds(3600))
 	back := w.boots(bootrequest(1), heard("", ""))
 	if back.msg.YIAddr != first || back.d.Proposal.Command == nil {
 		t.Errorf("%v back in BOOTP by %T, want %v by a commit", back.msg.YIAddr, back.d.Proposal.Command, first)
@@ -193,13 +194,13 @@ func TestBOOTP_BP_004_OneHost(t *testing.T) {
 func TestBOOTP_BP_005_BP_006_Options(t *testing.T) {
 	change := func(c *config.Config) {
 		c.Options = []config.Option{
-			option(optDNS, 10, 67, 0, 53), option(optBootSize, 0, 9), option(optDomainName, []byte("example.org")...),
-			option(optRootPath, []byte("/nfs")...), option(optExtensionsPath, []byte("/ext")...),
-			option(42, 10, 67, 0, 1), option(optV6OnlyPreferred, 0, 0, 7, 8),
+			option(opt4.DNSServers, 10, 67, 0, 53), option(opt4.BootSize, 0, 9), option(opt4.DomainName, []byte("example.org")...),
+			option(opt4.RootPath, []byte("/nfs")...), option(opt4.ExtensionsPath, []byte("/ext")...),
+			option(42, 10, 67, 0, 1), option(opt4.V6OnlyPreferred, 0, 0, 7, 8),
 		}
 	}
-	q := bootrequest(0x51, with(optLeaseTime, 60), with(optMessage, "?"), with(optClientID, "an identifier"),
-		with(optParameterList, []byte{51, 54, 58, 59, 53}))
+	q := bootrequest(0x51, with(opt4.LeaseTime, 60), with(opt4.Message, "?"), with(opt4.ClientID, "an identifier"),
+		with(opt4.ParameterList, []byte{51, 54, 58, 59, 53}))
 	m := bootWorld(t, change).boots(q, heard("", "")).msg
 	if d := cmp.Diff([]byte{1, 3, 6, 15, 12, 17, 13, 18, 42}, m.codes()); d != "" {
 		t.Errorf("options: -want +got\n%s", d)
@@ -213,7 +214,7 @@ func TestBOOTP_BP_005_BP_006_Options(t *testing.T) {
 	}{
 		"64 octets of options":    {bootrequest(1), 328},
 		"a long request":          {func() *Query { q := bootrequest(1); q.Size = 548; return q }(), 576},
-		"option 57":               {bootrequest(1, with(optMaxSize, []byte{4, 0})), 1024},
+		"option 57":               {bootrequest(1, with(opt4.MaxSize, []byte{4, 0})), 1024},
 		"a short request":         {short(bootrequest(1)), 328},
 		"longer than a datagram?": {func() *Query { q := bootrequest(1); q.Size = 4000; return q }(), 1500},
 	} {
@@ -221,9 +222,9 @@ func TestBOOTP_BP_005_BP_006_Options(t *testing.T) {
 			t.Errorf("BP-006 %s: at most %d octets, want %d", name, m.MaxSize, tt.want)
 		}
 	}
-	agent := bootrequest(1, with(optRelayInfo, []byte{1, 1, 'a'})).from("10.68.0.1", "")
+	agent := bootrequest(1, with(opt4.RelayInfo, []byte{1, 1, 'a'})).from("10.68.0.1", "")
 	m = bootWorld(t, nil).boots(agent, relayed("10.68.0.1")).msg
-	wantOption(t, &m, optRelayInfo, []byte{1, 1, 'a'}) // BP-005: received, so returned.
+	wantOption(t, &m, opt4.RelayInfo, []byte{1, 1, 'a'}) // BP-005: received, so returned.
 }
 
 // BP-007, BP-008: a client without the magic cookie gets its vendor area back unchanged, unless options are
@@ -239,9 +240,9 @@ func TestBOOTP_BP_007_BP_008_NoCookie(t *testing.T) {
 	if m = w.boots(q, heard("", "")).msg; len(m.Options) == 0 || m.Vend != nil {
 		t.Errorf("options %v, vend %q; want options", m.codes(), m.Vend)
 	}
-	known := bootrequest(2, with(optClientID, "an identifier"))
+	known := bootrequest(2, with(opt4.ClientID, "an identifier"))
 	m = w.boots(known, heard("", "")).msg
-	wantOption(t, &m, optClientID, []byte("an identifier")) // BP-003
+	wantOption(t, &m, opt4.ClientID, []byte("an identifier")) // BP-003
 }
 
 func TestBOOTP_BP_013_Destination(t *testing.T) {
@@ -370,11 +371,11 @@ func TestReply_V4_071_KeepExpiryAfterBOOTP(t *testing.T) {
 		t.Fatalf("got %v, want the address of the BOOTP client", offer.YIAddr)
 	}
 	for _, m := range []Message{offer, ackMsg} {
-		wantOption(t, &m, optLeaseTime, seconds(3600))
+		wantOption(t, &m, opt4.LeaseTime, seconds(3600))
 	}
 	w.advance(1000)
 	offer, ackMsg = dora(t, w, query(Discover, 1), heard("", ""))
 	for _, m := range []Message{offer, ackMsg} {
-		wantOption(t, &m, optLeaseTime, seconds(2600))
+		wantOption(t, &m, opt4.LeaseTime, seconds(2600))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // classesOf maps the last octet of a client's hardware address to its classes.
@@ -86,7 +87,7 @@ func TestDiscover_GuardBeforeReservation(t *testing.T) {
 	if a := w.exchange(query(Discover, 0x51), heard("", "")); a.why != outcome.NoOpenPool {
 		t.Errorf("shut: %v, want silence", a)
 	}
-	q := query(Request, 8, with(optRequestedAddress, "10.67.0.50"), with(optServerID, addrN1))
+	q := query(Request, 8, with(opt4.RequestedAddress, "10.67.0.50"), with(opt4.ServerID, addrN1))
 	if a := w.exchange(q, heard("", "")); a.verdict() != nak || a.result.Refusal != storage.Reserved {
 		t.Errorf("another: %v, want a NAK", a)
 	}
@@ -109,15 +110,15 @@ func TestDiscover_V4_089_ReservationOnlyPool(t *testing.T) {
 func deny(c *config.Config) { c.Deny = []string{"phones"} }
 
 func TestDecide_V4_088_DeniedClientsHearNothing(t *testing.T) {
-	sid := with(optServerID, addrN1)
+	sid := with(opt4.ServerID, addrN1)
 	for _, c := range []struct {
 		name string
 		q    *Query
 		in   *dhcp.Ingress
 	}{
 		{"DISCOVER", query(Discover, 7), heard("", "")},
-		{"REQUEST selecting", query(Request, 7, with(optRequestedAddress, "10.67.0.120"), sid), heard("", "")},
-		{"REQUEST init-reboot", query(Request, 7, with(optRequestedAddress, "10.67.0.120")), heard("", "")},
+		{"REQUEST selecting", query(Request, 7, with(opt4.RequestedAddress, "10.67.0.120"), sid), heard("", "")},
+		{"REQUEST init-reboot", query(Request, 7, with(opt4.RequestedAddress, "10.67.0.120")), heard("", "")},
 		{"REQUEST renewing", query(Request, 7).from("", "10.67.0.120"), heard("10.67.0.120", "10.67.0.2")},
 		{"REQUEST rebinding", query(Request, 7).from("", "10.67.0.120"), heard("10.67.0.120", "")},
 		{"INFORM", query(Inform, 7).from("", "10.67.0.120"), heard("10.67.0.120", "")},
@@ -152,7 +153,7 @@ func TestDecide_V4_088_DeniedClientsHearNothing(t *testing.T) {
 // Only the log can NAK a denied client, and only after the booking of the client's last address has ended
 // (P13).
 func TestRequest_V4_088_NakDenied(t *testing.T) {
-	reboot := query(Request, 7, with(optRequestedAddress, "10.67.0.120"))
+	reboot := query(Request, 7, with(opt4.RequestedAddress, "10.67.0.120"))
 	rebind := query(Request, 7).from("", "10.67.0.120")
 	here := heard("10.67.0.120", "")
 	told := func(c *config.Config) { deny(c); c.NakDenied = true }
@@ -171,7 +172,7 @@ func TestRequest_V4_088_NakDenied(t *testing.T) {
 		{"P13 rebinding of the holder", rebind, here, true, 60, silent, outcome.HolderWaits},
 		{"rebinding after its booking and the grace", rebind, here, true, 100_000, nak, 0},
 		{"renewing", rebind, heard("10.67.0.120", "10.67.0.2"), false, 0, silent, outcome.Filtered},
-		{"selecting", query(Request, 7, with(optRequestedAddress, "10.67.0.120"), with(optServerID, addrN1)),
+		{"selecting", query(Request, 7, with(opt4.RequestedAddress, "10.67.0.120"), with(opt4.ServerID, addrN1)),
 			heard("", ""), false, 0, silent, outcome.Filtered},
 	} {
 		w := classyWorld(t, nil)
@@ -198,7 +199,7 @@ func TestRequest_V4_088_NakDenied(t *testing.T) {
 // assign an address.
 func TestBind_V4_088_TheLogDeniesToo(t *testing.T) {
 	w := classyWorld(t, nil)
-	q := query(Request, 7, with(optRequestedAddress, "10.67.0.120"), with(optServerID, addrN1))
+	q := query(Request, 7, with(opt4.RequestedAddress, "10.67.0.120"), with(opt4.ServerID, addrN1))
 	w.self.Waited = true
 	d := w.decide(q, heard("", ""))
 	w.reconfigure(func(c *config.Config) {
@@ -261,7 +262,7 @@ func TestReply_V4_064_SettingsOfClasses(t *testing.T) {
 		c.Classes[0].Settings = config.Settings{
 			Lease:      config.LeaseTimes{Default: ptr(lease.Seconds(1200))},
 			NextServer: ip("10.67.0.9"), BootFile: "phone.bin",
-			Options:    []config.Option{option(7, 10, 67, 0, 7), option(optDomainName, []byte("phones.example.org")...)},
+			Options:    []config.Option{option(7, 10, 67, 0, 7), option(opt4.DomainName, []byte("phones.example.org")...)},
 			AlwaysSend: []uint8{7},
 		}
 		c.Classes[1].Settings = config.Settings{BootFile: "late.bin", Options: []config.Option{option(4, 10, 67, 0, 4)},
@@ -275,15 +276,15 @@ func TestReply_V4_064_SettingsOfClasses(t *testing.T) {
 		if m.File != file || m.SIAddr != ip("10.67.0.9") {
 			t.Errorf("V4-064 %s: file %q siaddr %v, want %q and 10.67.0.9", what, m.File, m.SIAddr, file)
 		}
-		wantOption(t, m, optDomainName, []byte("phones.example.org"))
+		wantOption(t, m, opt4.DomainName, []byte("phones.example.org"))
 		wantOption(t, m, 7, []byte{10, 67, 0, 7})
-		wantOption(t, m, optLeaseTime, seconds(1200))
+		wantOption(t, m, opt4.LeaseTime, seconds(1200))
 	}
 	a := w.exchange(query(Discover, 7), heard("", ""))
 	check("OFFER", &a.msg, "phone.bin")
 	wantOption(t, &a.msg, 4, []byte{10, 67, 0, 4}) // The second class adds options that the first does not set.
 	got := a.msg.YIAddr
-	a = w.exchange(query(Request, 7, with(optRequestedAddress, got), with(optServerID, addrN1)), heard("", ""))
+	a = w.exchange(query(Request, 7, with(opt4.RequestedAddress, got), with(opt4.ServerID, addrN1)), heard("", ""))
 	check("ACK", &a.msg, "phone.bin")
 	a = w.exchange(query(Discover, 0x51), heard("", ""))
 	check("reservation", &a.msg, "printer.bin")
@@ -315,7 +316,7 @@ func TestRequest_V4_067_HA_014_ClassesOfTheOffer(t *testing.T) {
 	a := w.exchange(query(Discover, 7), heard("", ""))
 	w.reconfigure(func(*config.Config) {})
 	w.self.Classes = nil
-	a = w.exchange(query(Request, 7, with(optRequestedAddress, a.msg.YIAddr), with(optServerID, addrN1)),
+	a = w.exchange(query(Request, 7, with(opt4.RequestedAddress, a.msg.YIAddr), with(opt4.ServerID, addrN1)),
 		heard("", ""))
 	if a.verdict() != ack || a.msg.File != "phone.bin" {
 		t.Errorf("V4-067 %v with file %q, want the ACK to agree with the OFFER", a, a.msg.File)
@@ -366,8 +367,8 @@ func TestRequest_V4_155_ClassesByTheRelayOfLastTime(t *testing.T) {
 		c.Classes[0].BootFile = "phone.bin"
 	})
 	w.self.Classes = byCircuit{}
-	rai := with(optRelayInfo, []byte{1, 1, 7})
-	q := query(Request, 1, with(optRequestedAddress, "10.68.0.120"), with(optServerID, addrN1), rai)
+	rai := with(opt4.RelayInfo, []byte{1, 1, 7})
+	q := query(Request, 1, with(opt4.RequestedAddress, "10.68.0.120"), with(opt4.ServerID, addrN1), rai)
 	if a := w.exchange(q.from("10.68.0.1", ""), relayed("10.68.0.1")); a.verdict() != ack {
 		t.Fatalf("%v, want an ACK", a)
 	}
@@ -391,7 +392,7 @@ func TestRequest_V4_155_ClassesByTheRelayOfLastTime(t *testing.T) {
 
 // A denied client gets no more information on an unknown link than on other links.
 func TestRequest_V4_144_V4_088_DeniedOnAnUnknownLink(t *testing.T) {
-	q, in := query(Request, 7, with(optRequestedAddress, "10.99.0.9")).from("10.99.0.1", ""), relayed("10.99.0.1")
+	q, in := query(Request, 7, with(opt4.RequestedAddress, "10.99.0.9")).from("10.99.0.1", ""), relayed("10.99.0.1")
 	for _, told := range []bool{false, true} {
 		w := classyWorld(t, func(c *config.Config) { deny(c); c.NAKUnknownLinks, c.NakDenied = true, told })
 		a := w.exchange(q, in)

@@ -10,46 +10,12 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // The options that this package itself reads or writes (RFC 2132 unless noted).
 const (
-	optSubnetMask       = 1
-	optRouter           = 3
-	optDNS              = 6
-	optHostname         = 12
-	optBootSize         = 13
-	optDomainName       = 15
-	optRootPath         = 17
-	optExtensionsPath   = 18
-	optBroadcast        = 28
-	optVendorOptions    = 43
-	optRequestedAddress = 50
-	optLeaseTime        = 51
-	optOverload         = 52
-	optMessageType      = 53
-	optServerID         = 54
-	optParameterList    = 55
-	optMessage          = 56
-	optMaxSize          = 57
-	optT1               = 58
-	optT2               = 59
-	optVendorClass      = 60
-	optClientID         = 61
-	optTFTPServer       = 66
-	optBootFile         = 67
-	optUserClass        = 77  // RFC 3004
-	optRapidCommit      = 80  // RFC 4039
-	optFQDN             = 81  // RFC 4702
-	optRelayInfo        = 82  // RFC 3046
-	optMachineID        = 97  // RFC 4578
-	optV6OnlyPreferred  = 108 // RFC 8925
-	optAutoConfigure    = 116 // RFC 2563
-	optAuthentication   = 90  // RFC 3118
-	optSubnetSelection  = 118
-	optClasslessRoutes  = 121                       // RFC 3442
-	optNonceCapable     = config.OptionNonceCapable // RFC 6704
-	optMSRoutes         = 249
+	optNonceCapable = opt4.NonceCapable // RFC 6704
 )
 
 // The maximum sizes of client-supplied values that are stored in the log. A single option has at most 255
@@ -72,7 +38,7 @@ func (q *Query) ClientKey() (lease.Key, bool) {
 	if q.Type == 0 {
 		return q.bootKey()
 	}
-	id, _ := q.Options.Get(optClientID)
+	id, _ := q.Options.Get(opt4.ClientID)
 	blank := len(id) == 7 && id[0] == 1 && !lease.Identifies(id[1:]) // Type and address (RFC 2132 §9.14).
 	if len(id) >= ClientIDLenMin && len(id) <= clientIDLenMax && !blank {
 		return lease.ClientIDKey(id), true
@@ -177,7 +143,7 @@ func (q *Query) Firmware() bool {
 	if q.Type == 0 {
 		return false
 	}
-	class, _ := q.Options.Get(optUserClass)
+	class, _ := q.Options.Get(opt4.UserClass)
 	return q.boots() || string(class) == "iPXE" || string(class) == "\x04iPXE"
 }
 
@@ -213,7 +179,7 @@ func (q *Query) addr(code uint8) (netip.Addr, bool) {
 
 // asked returns the lease time that the client asks for, 0 if it does not (V4-073).
 func (q *Query) asked() lease.Seconds {
-	b, _ := q.Options.Get(optLeaseTime)
+	b, _ := q.Options.Get(opt4.LeaseTime)
 	if len(b) != 4 {
 		return 0
 	}
@@ -254,7 +220,7 @@ func (q *Query) client(k lease.Key, classes []string) storage.Client {
 
 // relayInfo returns option 82 for commands, or "" if it is too long.
 func (q *Query) relayInfo() string {
-	b, _ := q.Options.Get(optRelayInfo)
+	b, _ := q.Options.Get(opt4.RelayInfo)
 	if len(b) > relayInfoLenMax {
 		return ""
 	}

@@ -11,6 +11,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // as runs a function with another node as the deciding node of w.
@@ -22,7 +23,7 @@ func (w *world) as(id storage.NodeID, what func()) {
 }
 
 func selecting(i byte, a string) *Query {
-	return query(Request, i, with(optServerID, addrN1), with(optRequestedAddress, a))
+	return query(Request, i, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, a))
 }
 
 func TestCluster_HA_010_HA_011_AnotherNodeAnswersTheRetransmission(t *testing.T) {
@@ -80,7 +81,7 @@ func TestCluster_HA_018_V4_175_V4_177_DeclinedForAllNodes(t *testing.T) {
 	cfg.Subnets[0].Pools = []config.Pool{pool("10.67.0.100", "10.67.0.100")}
 	w := newWorld(t, cfg)
 	bound(1, "10.67.0.100")(w)
-	decline := query(Decline, 1, with(optRequestedAddress, "10.67.0.100"))
+	decline := query(Decline, 1, with(opt4.RequestedAddress, "10.67.0.100"))
 	if a := w.exchange(decline, heard("", "")); a.result.Refusal != storage.Granted {
 		t.Fatalf("got %v", a)
 	}
@@ -106,7 +107,7 @@ func TestDecline_V4_175_NoMoreThanAFew(t *testing.T) {
 	for i, quarantine := range []lease.Seconds{day, day, day, 600, 600} {
 		a := fmt.Sprint("10.67.1.", i+1)
 		w.bind(query(Request, 1), "10.67.0.0/16", a)
-		r := w.exchange(query(Decline, 1, with(optRequestedAddress, a)), heard("", ""))
+		r := w.exchange(query(Decline, 1, with(opt4.RequestedAddress, a)), heard("", ""))
 		if r.verdict() != silent {
 			t.Errorf("decline %d: got %v, want silence", i+1, r)
 		}
@@ -121,7 +122,7 @@ func TestDecline_V4_175_IgnoredBelowItsLevel(t *testing.T) {
 	refused := 0
 	for i, a := range []string{"10.67.0.101", "10.67.0.102", "10.67.0.103", "10.67.0.104", "10.67.0.105"} {
 		bound(1, a)(w)
-		r := w.exchange(query(Decline, 1, with(optRequestedAddress, a)), heard("", ""))
+		r := w.exchange(query(Decline, 1, with(opt4.RequestedAddress, a)), heard("", ""))
 		if r.result.Refusal == storage.RateLimited {
 			refused++
 			if r.verdict() != silent {
@@ -155,7 +156,7 @@ func TestRelease_V4_184_EndOfTheOrder(t *testing.T) {
 
 func TestRenewal_V4_155_AgentInformationIsKept(t *testing.T) {
 	w := newWorld(t, testConfig())
-	rai := with(optRelayInfo, []byte{1, 1, 7})
+	rai := with(opt4.RelayInfo, []byte{1, 1, 7})
 	m, _ := dora(t, w, query(Discover, 1, rai).from("10.68.0.1", ""), relayed("10.68.0.1"))
 	a := m.YIAddr.String()
 	w.self.Anchored = false // so that the renewal is committed
@@ -166,7 +167,7 @@ func TestRenewal_V4_155_AgentInformationIsKept(t *testing.T) {
 }
 
 func TestReply_V4_064_InnermostSettingWins(t *testing.T) {
-	name := func(s string) []config.Option { return []config.Option{option(optDomainName, []byte(s)...)} }
+	name := func(s string) []config.Option { return []config.Option{option(opt4.DomainName, []byte(s)...)} }
 	levels := []struct {
 		name string
 		set  func(*config.Config)
@@ -189,7 +190,7 @@ func TestReply_V4_064_InnermostSettingWins(t *testing.T) {
 			}
 		})
 		m, _ := dora(t, w, query(Discover, 1).from("10.69.0.1", ""), relayed("10.69.0.1"))
-		wantOption(t, &m, optDomainName, []byte(l.name))
+		wantOption(t, &m, opt4.DomainName, []byte(l.name))
 	}
 }
 
@@ -215,7 +216,7 @@ func (w *world) stale(q *Query, in *dhcp.Ingress, change func(*world)) answer {
 
 func TestCluster_P13_V4_149_HA_015_NoDenialByAnotherConfiguration(t *testing.T) {
 	const addr = "10.69.0.100"
-	at := with(optRequestedAddress, addr)
+	at := with(opt4.RequestedAddress, addr)
 	by := func(q *Query) *Query { return q.from("10.69.0.1", "") }
 	for _, c := range []struct {
 		name string
@@ -224,11 +225,11 @@ func TestCluster_P13_V4_149_HA_015_NoDenialByAnotherConfiguration(t *testing.T) 
 		want verdict
 	}{
 		{"renewing", query(Request, 1).from("", addr), heard(addr, "10.67.0.2"), ack},
-		{"renewing by a relay", query(Request, 1, with(optRelayInfo, []byte{raiFlags, 1, relayUnicast})).
+		{"renewing by a relay", query(Request, 1, with(opt4.RelayInfo, []byte{raiFlags, 1, relayUnicast})).
 			from("10.69.0.1", addr), relayed("10.69.0.1"), silent},
 		{"rebinding", query(Request, 1).from("10.69.0.1", addr), relayed("10.69.0.1"), silent},
 		{"rebooting", by(query(Request, 1, at)), relayed("10.69.0.1"), silent},
-		{"selecting", by(query(Request, 1, at, with(optServerID, addrN1))), relayed("10.69.0.1"), silent},
+		{"selecting", by(query(Request, 1, at, with(opt4.ServerID, addrN1))), relayed("10.69.0.1"), silent},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())

@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // destinationCase is a test case for the destination of a reply.
@@ -31,7 +32,7 @@ func runDestinations(t *testing.T, cases []destinationCase) {
 }
 
 func TestDestination_RFC2131_4_1_ToTheRelay(t *testing.T) {
-	rai := func(sub ...byte) Option { return Option{optRelayInfo, sub} }
+	rai := func(sub ...byte) Option { return Option{opt4.RelayInfo, sub} }
 	runDestinations(t, []destinationCase{
 		{
 			"V4-020 relayed OFFER with broadcast bit", query(Discover, 1).from("10.68.0.1", ""),
@@ -205,7 +206,7 @@ func TestDestination_V4_026_OnlyTheHolderGetsACopyOfItsNAK(t *testing.T) {
 	}{
 		{"the holder renews", first(), renewing(held), holder},
 		{"the holder rebinds", first(), heard(held, ""), holder},
-		{"the holder reboots", query(Request, 1, id, with(optRequestedAddress, held)), heard("", ""), nobody},
+		{"the holder reboots", query(Request, 1, id, with(opt4.RequestedAddress, held)), heard("", ""), nobody},
 		{"through a relay agent", first().from("10.67.0.1", ""), relayed("10.67.0.1"), nobody},
 		{"chaddr is a group address", group, renewing(held), nobody},
 		{"not Ethernet", infiniband, renewing(held), nobody},

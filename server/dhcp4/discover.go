@@ -8,6 +8,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // With rapid commit (RFC 4039), a node that takes over from another can propose a second address for the same
@@ -54,7 +55,7 @@ func (c *chooser) discover() Decision {
 	if c.waits() {
 		return Decision{}
 	}
-	asked, _ := c.query.addr(optRequestedAddress)
+	asked, _ := c.query.addr(opt4.RequestedAddress)
 	wish, taken := asked, c.self.Offers.Held()
 	if held, ok := c.self.Offers.Of(c.Holder, c.Path.Link); ok {
 		wish, taken = held.Addr, taken.Without(held.Addr)
@@ -141,7 +142,7 @@ func (c *chooser) minSecs() lease.Seconds {
 // only a preference: if another node has bound an address to the client meanwhile, the log returns that
 // address.
 func (c *chooser) commitsRapidly(a netip.Addr) bool {
-	_, asks := c.query.Options.Get(optRapidCommit)
+	_, asks := c.query.Options.Get(opt4.RapidCommit)
 	return asks && c.settingsFor(a).RapidCommit
 }
 

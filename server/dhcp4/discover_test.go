@@ -9,6 +9,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 const link67 = "10.67.0.0/24"
@@ -53,7 +54,7 @@ func runOffers(t *testing.T, cases []offerCase) {
 }
 
 func TestDiscover_RFC2131_4_3_1_WhatTheClientHasOrWants(t *testing.T) {
-	ask := with(optRequestedAddress, "10.67.0.150")
+	ask := with(opt4.RequestedAddress, "10.67.0.150")
 	runOffers(t, []offerCase{
 		{
 			"V4-100 the present binding, whatever is asked for",
@@ -78,23 +79,23 @@ func TestDiscover_RFC2131_4_3_1_WhatTheClientHasOrWants(t *testing.T) {
 		{"reserved address before all", nil, query(Discover, 0x51, ask), "10.67.0.50"},
 		{
 			"V4-114 server identifier in a DISCOVER",
-			nil, query(Discover, 1, ask, with(optServerID, "10.99.0.9")), "10.67.0.150",
+			nil, query(Discover, 1, ask, with(opt4.ServerID, "10.99.0.9")), "10.67.0.150",
 		},
 	})
 }
 
 func TestDiscover_RFC2131_4_3_1_AnotherAddress(t *testing.T) {
-	ask := with(optRequestedAddress, "10.67.0.150")
+	ask := with(opt4.RequestedAddress, "10.67.0.150")
 	runOffers(t, []offerCase{
 		{"V4-103 some address", nil, query(Discover, 1), ""},
-		{"V4-104 asked off the link", nil, query(Discover, 1, with(optRequestedAddress, "10.99.0.1")), ""},
+		{"V4-104 asked off the link", nil, query(Discover, 1, with(opt4.RequestedAddress, "10.99.0.1")), ""},
 		{
 			"V4-104 asked out of the pools",
-			nil, query(Discover, 1, with(optRequestedAddress, "10.67.0.20")), "",
+			nil, query(Discover, 1, with(opt4.RequestedAddress, "10.67.0.20")), "",
 		},
 		{
 			"V4-104 asked what is reserved",
-			nil, query(Discover, 1, with(optRequestedAddress, "10.67.0.50")), "",
+			nil, query(Discover, 1, with(opt4.RequestedAddress, "10.67.0.50")), "",
 		},
 		{
 			"V4-104 asked what another holds",
@@ -107,7 +108,7 @@ func TestDiscover_RFC2131_4_3_1_AnotherAddress(t *testing.T) {
 		},
 		{
 			"V4-016 requested address of three octets",
-			nil, query(Discover, 1, with(optRequestedAddress, []byte{10, 67, 0})), "",
+			nil, query(Discover, 1, with(opt4.RequestedAddress, []byte{10, 67, 0})), "",
 		},
 	})
 }
@@ -120,7 +121,7 @@ func TestDiscover_V4_107_TheSameAddressAgain(t *testing.T) {
 	again := query(Discover, 1)
 	again.XID++
 	wantOffer(t, w.exchange(again, heard("", "")), first.String())
-	stubborn := query(Discover, 1, with(optRequestedAddress, "10.67.0.199"))
+	stubborn := query(Discover, 1, with(opt4.RequestedAddress, "10.67.0.199"))
 	wantOffer(t, w.exchange(stubborn, heard("", "")), first.String())
 }
 
@@ -210,7 +211,7 @@ func TestDiscover_Silence(t *testing.T) {
 		[]netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}
 	nameless := query(Discover, 1)
 	nameless.HLen = 0
-	typeless := query(Discover, 1, with(optClientID, []byte{}))
+	typeless := query(Discover, 1, with(opt4.ClientID, []byte{}))
 	typeless.HType = 0
 	looping := query(Discover, 1).from("10.68.0.1", "")
 	looping.Hops = 17
@@ -274,7 +275,7 @@ func TestDiscover_NoConfig(t *testing.T) {
 
 func TestLink_V4_112_Order(t *testing.T) {
 	link := []byte{raiLinkSelection, 4, 10, 69, 0, 0}
-	sel := with(optSubnetSelection, "10.71.0.0")
+	sel := with(opt4.SubnetSelection, "10.71.0.0")
 	for _, c := range []struct {
 		name string
 		q    *Query
@@ -282,7 +283,7 @@ func TestLink_V4_112_Order(t *testing.T) {
 		want netip.Prefix
 	}{
 		{
-			"link selection before all", query(Discover, 1, Option{optRelayInfo, link}, sel).from("10.68.0.1",
+			"link selection before all", query(Discover, 1, Option{opt4.RelayInfo, link}, sel).from("10.68.0.1",
 				""),
 			relayed("10.68.0.1"), netip.MustParsePrefix("10.69.0.0/24"),
 		},
@@ -326,11 +327,11 @@ func TestLink_V4_112_Renewal(t *testing.T) {
 	}{
 		{"ciaddr before the interface", query(Request, 1).from("", addr), heard(addr, "10.67.0.2"), "floor"},
 		{
-			"giaddr before ciaddr", query(Request, 1, Option{optRelayInfo, []byte{raiFlags, 1, relayUnicast}}).
+			"giaddr before ciaddr", query(Request, 1, Option{opt4.RelayInfo, []byte{raiFlags, 1, relayUnicast}}).
 				from("10.68.0.1", addr), relayed("10.68.0.1"), "10.68.0.0/24",
 		},
 		{
-			"subnet selection before ciaddr", query(Request, 1, with(optSubnetSelection, "10.71.0.0")).from("", addr),
+			"subnet selection before ciaddr", query(Request, 1, with(opt4.SubnetSelection, "10.71.0.0")).from("", addr),
 			heard(addr, "10.67.0.2"), "10.71.0.0/24",
 		},
 	} {
@@ -353,7 +354,7 @@ func TestLink_V4_113_AnySubnetOfASharedNetwork(t *testing.T) {
 			t.Fatalf("client %d: got %v, want an OFFER", i, a)
 		}
 		seen[netip.PrefixFrom(a.msg.YIAddr, 24).Masked()]++
-		if mask := a.msg.option(optSubnetMask); string(mask) != "\xff\xff\xff\x00" {
+		if mask := a.msg.option(opt4.SubnetMask); string(mask) != "\xff\xff\xff\x00" {
 			t.Errorf("mask %x", mask)
 		}
 	}
@@ -364,10 +365,10 @@ func TestLink_V4_113_AnySubnetOfASharedNetwork(t *testing.T) {
 
 func TestIdentity_RFC2131_4_2(t *testing.T) {
 	key := func(opts ...Option) lease.Key { k, _ := query(Discover, 1, opts...).ClientKey(); return k }
-	infiniband := query(Discover, 1, with(optClientID, []byte{255, 1, 2}))
+	infiniband := query(Discover, 1, with(opt4.ClientID, []byte{255, 1, 2}))
 	infiniband.HType, infiniband.HLen = 32, 0
 	ib, _ := infiniband.ClientKey()
-	elsewhere, _ := query(Discover, 2, with(optClientID, []byte{1, 2, 3})).ClientKey()
+	elsewhere, _ := query(Discover, 2, with(opt4.ClientID, []byte{1, 2, 3})).ClientKey()
 	padded := query(Discover, 1)
 	padded.CHAddr[6], padded.CHAddr[15] = 0xaa, 0xbb
 	beyond, _ := padded.ClientKey()
@@ -380,14 +381,14 @@ func TestIdentity_RFC2131_4_2(t *testing.T) {
 	}{
 		{
 			"V4-080 client identifier",
-			key(with(optClientID, []byte{1, 2, 3})), lease.ClientIDKey([]byte{1, 2, 3}),
+			key(with(opt4.ClientID, []byte{1, 2, 3})), lease.ClientIDKey([]byte{1, 2, 3}),
 		},
-		{"V4-080 the same from other hardware", elsewhere, key(with(optClientID, []byte{1, 2, 3}))},
+		{"V4-080 the same from other hardware", elsewhere, key(with(opt4.ClientID, []byte{1, 2, 3}))},
 		{"V4-081 hardware address", key(), lease.HardwareKey(1, mac(1))},
 		{"V4-081 no octet beyond hlen", beyond, lease.HardwareKey(1, mac(1))},
 		{"V4-081 hardware of another type", other, lease.HardwareKey(6, mac(1))},
-		{"V4-084 identifier of one octet", key(with(optClientID, []byte{1})), lease.HardwareKey(1, mac(1))},
-		{"V4-084 empty identifier", key(with(optClientID, []byte{})), lease.HardwareKey(1, mac(1))},
+		{"V4-084 identifier of one octet", key(with(opt4.ClientID, []byte{1})), lease.HardwareKey(1, mac(1))},
+		{"V4-084 empty identifier", key(with(opt4.ClientID, []byte{})), lease.HardwareKey(1, mac(1))},
 		{"V4-008 no hardware address", ib, lease.ClientIDKey([]byte{255, 1, 2})},
 	} {
 		if c.got != c.want {
@@ -397,8 +398,8 @@ func TestIdentity_RFC2131_4_2(t *testing.T) {
 }
 
 func TestLink_RelaysOfASubnet_NoWayAround(t *testing.T) {
-	link := Option{optRelayInfo, []byte{raiLinkSelection, 4, 10, 68, 0, 0}}
-	sel := with(optSubnetSelection, "10.68.0.0")
+	link := Option{opt4.RelayInfo, []byte{raiLinkSelection, 4, 10, 68, 0, 0}}
+	sel := with(opt4.SubnetSelection, "10.68.0.0")
 	const addr = "10.68.0.120"
 	for _, c := range []struct {
 		name string

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // This file builds the message that makes a client renew its lease at once (RFC 3203), and the
@@ -29,8 +30,6 @@ const ForceRenewPurpose = "nonces of DHCPFORCERENEW"
 
 // The format of the message, and of the option that carries the nonce or digest (RFC 6704 §3.1.2).
 const (
-	optEnd = 255
-
 	protocolKey  = 3 // reconfigure key
 	replayClock  = 0 // replay detection by an increasing counter
 	typeNonce    = 1
@@ -76,14 +75,14 @@ func (s *ForceRenewSecret) Message(l *lease.Lease, server netip.Addr, now lease.
 	b[0], b[1], b[2] = bootReply, l.HType, uint8(len(l.CHAddr))
 	binary.BigEndian.PutUint32(b[4:], l.XID)
 	copy(b[chaddrOffset:chaddrOffset+16], l.CHAddr)
-	b = append(b, 99, 130, 83, 99, optMessageType, 1, ForceRenewType, optServerID, 4)
+	b = append(b, 99, 130, 83, 99, opt4.MessageType, 1, ForceRenewType, opt4.ServerID, 4)
 	b = append(b, server.AsSlice()...)
 	information := authentication(now-recently, typeDigest)
-	b = append(b, optAuthentication, uint8(len(information)+digestLen))
+	b = append(b, opt4.Authentication, uint8(len(information)+digestLen))
 	b = append(b, information...)
 	digest := len(b)
 	b = append(b, make([]byte, digestLen)...)
-	b = append(b, optEnd)
+	b = append(b, opt4.End)
 	b = append(b, make([]byte, bootpLeast-len(b))...)
 
 	h := hmac.New(md5.New, s.nonce(l.Addr, l.XID))

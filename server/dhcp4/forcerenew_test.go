@@ -8,6 +8,7 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // capable is a message of a client that can be told to renew.
@@ -27,14 +28,14 @@ func TestReply_RFC6704_3_1_3_Nonce(t *testing.T) {
 		if a.verdict() != ack {
 			t.Fatalf("got %v, want an ACK", a)
 		}
-		wantOption(t, &a.msg, optAuthentication, secret.Nonce(a.msg.YIAddr, xid, w.now+1))
+		wantOption(t, &a.msg, opt4.Authentication, secret.Nonce(a.msg.YIAddr, xid, w.now+1))
 		wantOption(t, &a.msg, optNonceCapable, nil)
 	}
 	offer := w.exchange(capable(Discover, 1), heard("", ""))
 	wantOption(t, &offer.msg, optNonceCapable, []byte{1})
-	wantOption(t, &offer.msg, optAuthentication, nil)
+	wantOption(t, &offer.msg, opt4.Authentication, nil)
 	a := offer.msg.YIAddr.String()
-	wantNonce(w.exchange(capable(Request, 1, with(optRequestedAddress, a), with(optServerID, addrN1)), heard("", "")), 1)
+	wantNonce(w.exchange(capable(Request, 1, with(opt4.RequestedAddress, a), with(opt4.ServerID, addrN1)), heard("", "")), 1)
 	if l := w.lease(a); l.XID != 1 {
 		t.Errorf("the log knows exchange %d, want 1", l.XID)
 	}
@@ -65,13 +66,13 @@ func TestReply_RFC6704_3_1_3_NoNonce(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())
 			w.reconfigure(c.change)
-			c.q.Options.Append(optRequestedAddress, []byte{10, 67, 0, 120})
-			c.q.Options.Append(optServerID, addrN1.AsSlice())
+			c.q.Options.Append(opt4.RequestedAddress, []byte{10, 67, 0, 120})
+			c.q.Options.Append(opt4.ServerID, addrN1.AsSlice())
 			a := w.exchange(c.q, heard("", ""))
 			if a.verdict() != ack {
 				t.Fatalf("got %v, want an ACK", a)
 			}
-			wantOption(t, &a.msg, optAuthentication, nil)
+			wantOption(t, &a.msg, opt4.Authentication, nil)
 			if l := w.lease("10.67.0.120"); l.XID != 0 {
 				t.Errorf("the log takes the client for one that can be told to renew")
 			}

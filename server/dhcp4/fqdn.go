@@ -8,6 +8,7 @@ import (
 	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // The flags of option 81 (RFC 4702 §2.1). The higher bits must be zero.
@@ -30,7 +31,7 @@ const noRCODE = 255
 // fqdn returns the client's option 81, and the name in it as text. It returns false if the option is missing,
 // has an invalid length, or does not contain a DNS name (V4-016).
 func (q *Query) fqdn() (data []byte, name string, ok bool) {
-	data, ok = q.Options.Get(optFQDN)
+	data, ok = q.Options.Get(opt4.FQDN)
 	if !ok || len(data) < fqdnHeaderLen || len(data) > fqdnHeaderLen+fqdnNameMax {
 		return nil, "", false
 	}
@@ -118,7 +119,7 @@ func (q *Query) Hostname() string {
 // plainName returns the name in option 12. A NUL ends a name, because some clients send their whole buffer
 // (V4-017).
 func (q *Query) plainName() string {
-	b, _ := q.Options.Get(optHostname)
+	b, _ := q.Options.Get(opt4.Hostname)
 	b, _, _ = bytes.Cut(b, []byte{0})
 	return string(b)
 }

@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // fqdnOf returns option 81 with the flags, the client's codes and a name.
 func fqdnOf(flags byte, name string) Option {
-	return Option{optFQDN, append([]byte{flags, 1, 2}, name...)}
+	return Option{opt4.FQDN, append([]byte{flags, 1, 2}, name...)}
 }
 
 // TestReply_V4_069_FQDN: option 81 goes to clients that sent it, and reports that the DNS is not updated. N
@@ -25,8 +26,8 @@ func TestReply_V4_069_FQDN(t *testing.T) {
 		want     []byte // without the codes and the name; nil: no option 81
 		hostname string
 	}{
-		{"not sent", []Option{with(optHostname, "twelve")}, nil, "twelve"},
-		{"not sent but asked for", []Option{with(optParameterList, []byte{optFQDN, 12})}, nil, ""},
+		{"not sent", []Option{with(opt4.Hostname, "twelve")}, nil, "twelve"},
+		{"not sent but asked for", []Option{with(opt4.ParameterList, []byte{opt4.FQDN, 12})}, nil, ""},
 		{"S, ASCII", []Option{fqdnOf(0x01, "printer.example.org")}, []byte{0x0a}, "printer.example.org"},
 		{"S, encoded", []Option{fqdnOf(0x05, wired)}, []byte{0x0e}, "printer.example.org"},
 		{"neither S nor N", []Option{fqdnOf(0x04, wired)}, []byte{0x0c}, "printer.example.org"},
@@ -36,15 +37,15 @@ func TestReply_V4_069_FQDN(t *testing.T) {
 		{"O from a client, and bits without a name", []Option{fqdnOf(0xf6, wired)}, []byte{0x0c}, "printer.example.org"},
 		{"not complete", []Option{fqdnOf(0x05, partial)}, []byte{0x0e}, "printer"},
 		{"empty", []Option{fqdnOf(0x05, "")}, []byte{0x0e}, ""},
-		{"empty, option 12 beside it", []Option{fqdnOf(0x05, ""), with(optHostname, "twelve")}, []byte{0x0e}, "twelve"},
-		{"option 12 beside it", []Option{fqdnOf(0x05, wired), with(optHostname, "twelve")}, []byte{0x0e}, "printer.example.org"},
-		{"in the list, too", []Option{fqdnOf(0x05, wired), with(optParameterList, []byte{optFQDN, 81})}, []byte{0x0e}, "printer.example.org"},
+		{"empty, option 12 beside it", []Option{fqdnOf(0x05, ""), with(opt4.Hostname, "twelve")}, []byte{0x0e}, "twelve"},
+		{"option 12 beside it", []Option{fqdnOf(0x05, wired), with(opt4.Hostname, "twelve")}, []byte{0x0e}, "printer.example.org"},
+		{"in the list, too", []Option{fqdnOf(0x05, wired), with(opt4.ParameterList, []byte{opt4.FQDN, 81})}, []byte{0x0e}, "printer.example.org"},
 		{"odd octets in the name", []Option{fqdnOf(0x04, "\x03a b\x00")}, []byte{0x0c}, "a-b"},
-		{"V4-016 too short", []Option{{optFQDN, []byte{5, 0}}, with(optHostname, "twelve")}, nil, "twelve"},
-		{"V4-016 a label that is cut off", []Option{fqdnOf(0x04, "\x09printer"), with(optHostname, "twelve")}, nil, "twelve"},
-		{"V4-016 a pointer", []Option{fqdnOf(0x04, "\xc0\x0c"), with(optHostname, "twelve")}, nil, "twelve"},
-		{"V4-016 octets behind the end", []Option{fqdnOf(0x04, "\x01a\x00b"), with(optHostname, "twelve")}, nil, "twelve"},
-		{"V4-016 longer than a name", []Option{fqdnOf(0x00, strings.Repeat("a", 256)), with(optHostname, "twelve")}, nil, "twelve"},
+		{"V4-016 too short", []Option{{opt4.FQDN, []byte{5, 0}}, with(opt4.Hostname, "twelve")}, nil, "twelve"},
+		{"V4-016 a label that is cut off", []Option{fqdnOf(0x04, "\x09printer"), with(opt4.Hostname, "twelve")}, nil, "twelve"},
+		{"V4-016 a pointer", []Option{fqdnOf(0x04, "\xc0\x0c"), with(opt4.Hostname, "twelve")}, nil, "twelve"},
+		{"V4-016 octets behind the end", []Option{fqdnOf(0x04, "\x01a\x00b"), with(opt4.Hostname, "twelve")}, nil, "twelve"},
+		{"V4-016 longer than a name", []Option{fqdnOf(0x00, strings.Repeat("a", 256)), with(opt4.Hostname, "twelve")}, nil, "twelve"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())
@@ -54,7 +55,7 @@ func TestReply_V4_069_FQDN(t *testing.T) {
 				want = append(append(bytes.Clone(c.want), 255, 255), c.sent[0].Data[3:]...)
 			}
 			for _, m := range []Message{offer, ackMsg} {
-				if got := m.option(optFQDN); !bytes.Equal(got, want) || bytes.Count(m.codes(), []byte{optFQDN}) > 1 {
+				if got := m.option(opt4.FQDN); !bytes.Equal(got, want) || bytes.Count(m.codes(), []byte{opt4.FQDN}) > 1 {
 					t.Errorf("%v: option 81 is %x, want %x once; options %v", m.Type, got, want, m.codes())
 				}
 			}
@@ -70,9 +71,9 @@ func TestReply_V4_069_V4_190_FQDNWithoutALease(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(*config.Config) {})
 	inform := w.exchange(query(Inform, 1, fqdnOf(0x04, "\x01a\x00")).from("", "10.67.0.20"), heard("10.67.0.20", ""))
-	denied := w.exchange(query(Request, 1, fqdnOf(0x04, "\x01a\x00"), with(optRequestedAddress, "10.68.0.9")), heard("", ""))
+	denied := w.exchange(query(Request, 1, fqdnOf(0x04, "\x01a\x00"), with(opt4.RequestedAddress, "10.68.0.9")), heard("", ""))
 	for _, a := range []answer{inform, denied} {
-		if a.why != 0 || a.msg.option(optFQDN) != nil {
+		if a.why != 0 || a.msg.option(opt4.FQDN) != nil {
 			t.Errorf("got %v with options %v, want an answer without 81", a, a.msg.codes())
 		}
 	}
@@ -101,7 +102,7 @@ func TestReply_DD_001_FQDNOfTheDNS(t *testing.T) {
 		w := newWorld(t, conf)
 		offer, ackMsg := dora(t, w, query(Discover, 1, c.sent), heard("", ""))
 		for _, m := range []Message{offer, ackMsg} {
-			if got := m.option(optFQDN); string(got) != c.want {
+			if got := m.option(opt4.FQDN); string(got) != c.want {
 				t.Errorf("%s: %v has option 81 %q, want %q", c.name, m.Type, got, c.want)
 			}
 		}
@@ -123,7 +124,7 @@ func TestReply_DD_001_FQDNOfAnotherClient(t *testing.T) {
 	for n, m := range []Message{first, second} {
 		a := m.YIAddr.String()
 		renewed := w.exchange(query(Request, byte(n+1), laptop).from("", a), heard(a, ""))
-		got, before := renewed.msg.option(optFQDN), m.option(optFQDN)
+		got, before := renewed.msg.option(opt4.FQDN), m.option(opt4.FQDN)
 		if want := []byte{0x0e, 0x05}[n]; len(got) == 0 || got[0] != want || before[0] != 0x05 {
 			t.Errorf("client %d renews: option 81 is %x, want flags %x; before, %x", n+1, got, want, before)
 		}

@@ -11,6 +11,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // The network of the tests: three nodes on 10.67.0.0/24, of which n1 is the one that decides.
@@ -72,10 +73,10 @@ func testConfig() *config.Config {
 			},
 		},
 	}
-	c.Options = []config.Option{option(optDNS, 10, 67, 0, 53),
-		option(optDomainName, []byte("example.org")...)}
-	c.Subnets[0].Options = []config.Option{option(optRouter, 10, 67, 0, 1)}
-	c.Subnets[1].Options = []config.Option{option(optRouter, 10, 68, 0, 1)}
+	c.Options = []config.Option{option(opt4.DNSServers, 10, 67, 0, 53),
+		option(opt4.DomainName, []byte("example.org")...)}
+	c.Subnets[0].Options = []config.Option{option(opt4.Routers, 10, 67, 0, 1)}
+	c.Subnets[1].Options = []config.Option{option(opt4.Routers, 10, 68, 0, 1)}
 	return c
 }
 

@@ -9,6 +9,7 @@ import (
 	"port67/server/dhcp"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // People name their devices as they like.
@@ -32,7 +33,7 @@ func TestQuery_Hostname(t *testing.T) {
 		{strings.Repeat("a", 300), strings.Repeat("a", 63)},
 		{strings.Repeat("abcdefg.", 40), strings.TrimSuffix(strings.Repeat("abcdefg.", 32)[:253], ".")},
 	} {
-		if got := query(Discover, 1, with(optHostname, c.sent)).Hostname(); got != c.want {
+		if got := query(Discover, 1, with(opt4.Hostname, c.sent)).Hostname(); got != c.want {
 			t.Errorf("%q is called %q, want %q", c.sent, got, c.want)
 		}
 	}
@@ -46,15 +47,15 @@ func TestExchange_HostnameStays(t *testing.T) {
 		want string
 	}{
 		{"the client starts again", func(a string) (*Query, *dhcp.Ingress) {
-			return query(Request, 1, with(optRequestedAddress, a)), heard("", "")
+			return query(Request, 1, with(opt4.RequestedAddress, a)), heard("", "")
 		}, "tv"},
 		{"with another name", func(a string) (*Query, *dhcp.Ingress) {
-			return query(Request, 1, with(optRequestedAddress, a), with(optHostname, "tv-2")), heard("", "")
+			return query(Request, 1, with(opt4.RequestedAddress, a), with(opt4.Hostname, "tv-2")), heard("", "")
 		}, "tv-2"},
 		{"it rebinds", func(a string) (*Query, *dhcp.Ingress) { return query(Request, 1).from("", a), heard(a, "") }, "tv"},
 		{"its firmware, which shows no identifier", func(a string) (*Query, *dhcp.Ingress) {
-			q := query(Request, 1, with(optRequestedAddress, a), with(optVendorClass, "PXEClient"))
-			q.Options.Remove(optClientID)
+			q := query(Request, 1, with(opt4.RequestedAddress, a), with(opt4.VendorClass, "PXEClient"))
+			q.Options.Remove(opt4.ClientID)
 			return q, heard("", "")
 		}, "tv"},
 	} {
@@ -66,7 +67,7 @@ func TestExchange_HostnameStays(t *testing.T) {
 					c.Renewals = config.RenewalsCommitted
 					c.Identity.Match = config.MatchHardware
 				})
-				m, _ := dora(t, w, query(Discover, 1, with(optHostname, "tv"), with(optClientID, "tv's own")), heard("", ""))
+				m, _ := dora(t, w, query(Discover, 1, with(opt4.Hostname, "tv"), with(opt4.ClientID, "tv's own")), heard("", ""))
 				q, in := c.next(m.YIAddr.String())
 				if a := w.exchange(q, in); a.verdict() != ack {
 					t.Fatalf("got %v, want an ACK", a)

@@ -8,6 +8,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // TestQuery_W_024_Firmware: how firmware identifies itself.
@@ -17,14 +18,14 @@ func TestQuery_W_024_Firmware(t *testing.T) {
 		q    *Query
 		want bool
 	}{
-		{"system", query(Discover, 1, with(optVendorClass, "MSFT 5.0")), false},
+		{"system", query(Discover, 1, with(opt4.VendorClass, "MSFT 5.0")), false},
 		{"nothing", query(Discover, 1), false},
-		{"PXE", query(Discover, 1, with(optVendorClass, "PXEClient:Arch:00000:UNDI:002001")), true},
-		{"HTTP boot", query(Request, 1, with(optVendorClass, "HTTPClient:Arch:00016")), true},
-		{"iPXE", query(Discover, 1, with(optUserClass, "iPXE")), true},
-		{"iPXE as RFC 3004 has it", query(Discover, 1, with(optUserClass, "\x04iPXE")), true},
-		{"another user class", query(Discover, 1, with(optUserClass, "iPXE-like")), false},
-		{"BOOTP has no firmware's lease", query(0, 1, with(optVendorClass, "PXEClient")), false},
+		{"PXE", query(Discover, 1, with(opt4.VendorClass, "PXEClient:Arch:00000:UNDI:002001")), true},
+		{"HTTP boot", query(Request, 1, with(opt4.VendorClass, "HTTPClient:Arch:00016")), true},
+		{"iPXE", query(Discover, 1, with(opt4.UserClass, "iPXE")), true},
+		{"iPXE as RFC 3004 has it", query(Discover, 1, with(opt4.UserClass, "\x04iPXE")), true},
+		{"another user class", query(Discover, 1, with(opt4.UserClass, "iPXE-like")), false},
+		{"BOOTP has no firmware's lease", query(0, 1, with(opt4.VendorClass, "PXEClient")), false},
 	} {
 		if got := tt.q.client("k", nil).Firmware; got != tt.want {
 			t.Errorf("%s: %t, want %t", tt.name, got, tt.want)
@@ -34,7 +35,7 @@ func TestQuery_W_024_Firmware(t *testing.T) {
 
 // identified returns a message of a client with the identifier id.
 func identified(kind MessageType, n byte, id ...byte) *Query {
-	return query(kind, n, with(optClientID, id))
+	return query(kind, n, with(opt4.ClientID, id))
 }
 
 // TestExchange_W_024_V4_082: a booting machine has one address, and each REQUEST gets the address of its
@@ -44,7 +45,7 @@ func TestExchange_W_024_V4_082(t *testing.T) {
 	c.KeepExpiry = ptr(true)
 	w := newWorld(t, c)
 	rom := func(kind MessageType, o ...Option) *Query {
-		return query(kind, 1, append(o, with(optVendorClass, "PXEClient"), with(optClientID, []byte{0, 1, 2, 3}))...)
+		return query(kind, 1, append(o, with(opt4.VendorClass, "PXEClient"), with(opt4.ClientID, []byte{0, 1, 2, 3}))...)
 	}
 	offer, ack := dora(t, w, rom(Discover), heard("", ""))
 	if offer.YIAddr != ack.YIAddr {
@@ -56,7 +57,7 @@ func TestExchange_W_024_V4_082(t *testing.T) {
 	if again.YIAddr != ack.YIAddr {
 		t.Errorf("the system has %v, its firmware had %v", again.YIAddr, ack.YIAddr)
 	}
-	if told, want := offer.option(optLeaseTime), again.option(optLeaseTime); !bytes.Equal(told, want) {
+	if told, want := offer.option(opt4.LeaseTime), again.option(opt4.LeaseTime); !bytes.Equal(told, want) {
 		t.Errorf("V4-067: lease time %x in the OFFER, %x in the ACK", told, want)
 	}
 }
@@ -140,15 +141,15 @@ func TestExchange_V4_007_P1_NoHardwareAddress(t *testing.T) {
 			copy(q.CHAddr[:], bytes.Repeat([]byte{octet}, 6))
 			return q
 		}
-		_, first := dora(t, w, blank(with(optClientID, []byte{0, 1}), with(optVendorClass, "PXEClient")), heard("", ""))
-		_, second := dora(t, w, blank(with(optClientID, []byte{0, 2})), heard("", ""))
+		_, first := dora(t, w, blank(with(opt4.ClientID, []byte{0, 1}), with(opt4.VendorClass, "PXEClient")), heard("", ""))
+		_, second := dora(t, w, blank(with(opt4.ClientID, []byte{0, 2})), heard("", ""))
 		if first.YIAddr == second.YIAddr {
 			t.Errorf("two machines with a hardware address of %#x have %v", octet, first.YIAddr)
 		}
 		if key, ok := blank().ClientKey(); ok {
 			t.Errorf("a client without an identifier is identified as %v", key)
 		}
-		if key, ok := blank(with(optClientID, append([]byte{1}, bytes.Repeat([]byte{octet}, 6)...))).ClientKey(); ok {
+		if key, ok := blank(with(opt4.ClientID, append([]byte{1}, bytes.Repeat([]byte{octet}, 6)...))).ClientKey(); ok {
 			t.Errorf("a client whose identifier repeats that hardware address is identified as %v", key)
 		}
 	}
@@ -163,7 +164,7 @@ func TestExchange_V4_082_RenewalWithoutIdentifier(t *testing.T) {
 	for _, to := range []string{"10.67.0.2", ""} {
 		w.advance(3000)
 		got := w.exchange(query(Request, 1).from("", a), heard(a, to))
-		if got.msg.Type != ACK || got.msg.option(optClientID) != nil {
+		if got.msg.Type != ACK || got.msg.option(opt4.ClientID) != nil {
 			t.Errorf("sent to %q: got %v, want an ACK without an identifier", to, got)
 		}
 	}
@@ -173,7 +174,7 @@ func TestExchange_V4_082_RenewalWithoutIdentifier(t *testing.T) {
 	if got := w.exchange(query(Request, 2).from("", a), heard(a, "10.67.0.2")); got.msg.Type == ACK {
 		t.Errorf("another card: got %v, want no ACK", got)
 	}
-	if got := w.exchange(query(Request, 1, with(optRequestedAddress, ip(a))), heard("", "")); got.msg.Type == ACK {
+	if got := w.exchange(query(Request, 1, with(opt4.RequestedAddress, ip(a))), heard("", "")); got.msg.Type == ACK {
 		t.Errorf("a boot from the same card: got %v, want no ACK", got)
 	}
 	if _, other := dora(t, w, query(Discover, 1), heard("", "")); other.YIAddr == ack.YIAddr {

@@ -2,9 +2,11 @@ package dhcp4
 
 import (
 	"net/netip"
+	"testing"
+
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
-	"testing"
+	"port67/storage/option/opt4"
 )
 
 func prefixOf(s string) netip.Prefix { return netip.MustParsePrefix(s) }
@@ -31,15 +33,15 @@ func TestDecide_Irregular(t *testing.T) {
 		to   string // where the answer goes; empty: as usual
 	}{
 		{"DISCOVER", of(discover()), 0, ""},
-		{"V4-114 DISCOVER with a server identifier", of(discover(with(optServerID, "10.99.0.9"))), outcome.ServerInDiscover, ""},
-		{"V4-114 even with ours", of(discover(with(optServerID, addrN1))), outcome.ServerInDiscover, ""},
+		{"V4-114 DISCOVER with a server identifier", of(discover(with(opt4.ServerID, "10.99.0.9"))), outcome.ServerInDiscover, ""},
+		{"V4-114 even with ours", of(discover(with(opt4.ServerID, addrN1))), outcome.ServerInDiscover, ""},
 		{"renewing", of(renew(addr, "10.67.0.2", "")), 0, addr},
 		{"V4-153 renewing from another source", of(renew("10.67.0.199", "10.67.0.2", "")), outcome.SourceNotCIAddr, addr},
 		{"V4-153 rebinding from another source", of(renew("10.67.0.199", "", "")), outcome.SourceNotCIAddr, addr},
-		{"V4-016 link selection of three octets", of(discover(with(optRelayInfo, []byte{raiLinkSelection, 3, 10, 68, 0}))),
+		{"V4-016 link selection of three octets", of(discover(with(opt4.RelayInfo, []byte{raiLinkSelection, 3, 10, 68, 0}))),
 			outcome.BrokenRelayInfo, ""},
-		{"V4-016 agent information cut off", of(discover(with(optRelayInfo, []byte{1, 9, 7}))), outcome.BrokenRelayInfo, ""},
-		{"agent information that nobody knows", of(discover(with(optRelayInfo, []byte{200, 1, 7}))), 0, ""},
+		{"V4-016 agent information cut off", of(discover(with(opt4.RelayInfo, []byte{1, 9, 7}))), outcome.BrokenRelayInfo, ""},
+		{"agent information that nobody knows", of(discover(with(opt4.RelayInfo, []byte{200, 1, 7}))), 0, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())
@@ -62,7 +64,7 @@ func TestDecide_Irregular(t *testing.T) {
 // TestClient_V4_017_TrailingNULs: trailing NULs are stripped from a client's values, and do no harm.
 func TestClient_V4_017_TrailingNULs(t *testing.T) {
 	w := newWorld(t, testConfig())
-	q := query(Discover, 1, with(optHostname, "laptop\x00\x00"), with(optVendorClass, "PXEClient\x00"))
+	q := query(Discover, 1, with(opt4.Hostname, "laptop\x00\x00"), with(opt4.VendorClass, "PXEClient\x00"))
 	offer, _ := dora(t, w, q, heard("", ""))
 	if got := w.lease(offer.YIAddr.String()).Hostname; got != "laptop" {
 		t.Errorf("host name %q, want laptop", got)
@@ -79,7 +81,7 @@ func TestReply_V4_033_InterfaceMTU(t *testing.T) {
 	} {
 		in := heard("", "")
 		in.MTU = c.mtu
-		q := query(Discover, 1, with(optMaxSize, []byte{byte(c.asked >> 8), byte(c.asked)}))
+		q := query(Discover, 1, with(opt4.MaxSize, []byte{byte(c.asked >> 8), byte(c.asked)}))
 		if a := newWorld(t, testConfig()).exchange(q, in); a.msg.MaxSize != c.want {
 			t.Errorf("MTU %d, client takes %d: at most %d, want %d", c.mtu, c.asked, a.msg.MaxSize, c.want)
 		}
@@ -89,7 +91,7 @@ func TestReply_V4_033_InterfaceMTU(t *testing.T) {
 // TestReply_V4_059_NoServerIdentifierOfTheRelay: a server identifier override with the address 0.0.0.0 is
 // ignored (V4-016).
 func TestReply_V4_059_NoServerIdentifierOfTheRelay(t *testing.T) {
-	rai := with(optRelayInfo, []byte{raiServerID, 4, 0, 0, 0, 0})
+	rai := with(opt4.RelayInfo, []byte{raiServerID, 4, 0, 0, 0, 0})
 	offer, _ := dora(t, newWorld(t, testConfig()), query(Discover, 1, rai).from("10.68.0.1", ""), relayed("10.68.0.1"))
-	wantOption(t, &offer, optServerID, addrN1.AsSlice())
+	wantOption(t, &offer, opt4.ServerID, addrN1.AsSlice())
 }

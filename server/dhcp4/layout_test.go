@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // offered returns the OFFER to client i under a configuration that is modified by change.
@@ -26,12 +27,12 @@ func TestLayout_W_007_NULBehindTexts(t *testing.T) {
 		m := offered(t, func(c *config.Config) {
 			c.NULTerminate = ptr(on)
 			c.ServerName = "boot.example.org"
-			c.Options = append(c.Options, option(17, []byte("/root")...), option(optBootFile, []byte("menu\x00")...))
-		}, 0x51, with(optParameterList, []byte{12, 15, 17, 66, 67}))
-		wantOption(t, &m, optHostname, []byte("printer"+end))
-		wantOption(t, &m, optDomainName, []byte("example.org"+end))
-		wantOption(t, &m, optTFTPServer, []byte("boot.example.org"+end))
-		wantOption(t, &m, optBootFile, []byte("menu\x00")) // The value already ends with a NUL.
+			c.Options = append(c.Options, option(17, []byte("/root")...), option(opt4.BootFile, []byte("menu\x00")...))
+		}, 0x51, with(opt4.ParameterList, []byte{12, 15, 17, 66, 67}))
+		wantOption(t, &m, opt4.Hostname, []byte("printer"+end))
+		wantOption(t, &m, opt4.DomainName, []byte("example.org"+end))
+		wantOption(t, &m, opt4.TFTPServer, []byte("boot.example.org"+end))
+		wantOption(t, &m, opt4.BootFile, []byte("menu\x00")) // The value already ends with a NUL.
 		wantOption(t, &m, 17, []byte("/root"))
 	}
 	// The innermost level decides, and the shared value of the configuration stays as it is.
@@ -41,16 +42,16 @@ func TestLayout_W_007_NULBehindTexts(t *testing.T) {
 		c.Subnets[0].Reservations[0].NULTerminate = ptr(false)
 	})
 	for i, want := range map[byte]string{1: "example.org\x00", 0x51: "example.org"} {
-		m, _ := dora(t, w, query(Discover, i, with(optParameterList, []byte{15})), heard("", ""))
-		wantOption(t, &m, optDomainName, []byte(want))
+		m, _ := dora(t, w, query(Discover, i, with(opt4.ParameterList, []byte{15})), heard("", ""))
+		wantOption(t, &m, opt4.DomainName, []byte(want))
 	}
 }
 
 func TestLayout_V4_017_NULsOfClientsAreStripped(t *testing.T) {
-	if got := query(Discover, 1, with(optHostname, "old\x00\x00")).Hostname(); got != "old" {
+	if got := query(Discover, 1, with(opt4.Hostname, "old\x00\x00")).Hostname(); got != "old" {
 		t.Errorf("host name %q, want old", got)
 	}
-	if !query(Discover, 1, with(optVendorClass, "PXEClient\x00")).boots() {
+	if !query(Discover, 1, with(opt4.VendorClass, "PXEClient\x00")).boots() {
 		t.Error("PXEClient with a NUL is not known")
 	}
 }
@@ -76,18 +77,18 @@ func TestLayout_V4_066_DefaultRouteIn121(t *testing.T) {
 			m := offered(t, func(cfg *config.Config) {
 				cfg.AddDefaultTo121 = ptr(c.on)
 				if c.routes != nil {
-					cfg.Options = append(cfg.Options, option(optClasslessRoutes, c.routes...))
+					cfg.Options = append(cfg.Options, option(opt4.Routes, c.routes...))
 				}
-			}, 1, with(optParameterList, []byte{3, 121, 249}))
-			wantOption(t, &m, optClasslessRoutes, c.want)
-			wantOption(t, &m, optMSRoutes, c.old)
-			wantOption(t, &m, optRouter, router)
+			}, 1, with(opt4.ParameterList, []byte{3, 121, 249}))
+			wantOption(t, &m, opt4.Routes, c.want)
+			wantOption(t, &m, opt4.MSRoutes, c.old)
+			wantOption(t, &m, opt4.Routers, router)
 		})
 	}
 }
 
 func TestLayout_W_036_W_037_SizeOfReplies(t *testing.T) {
-	size := func(n uint16) Option { return with(optMaxSize, []byte{byte(n >> 8), byte(n)}) }
+	size := func(n uint16) Option { return with(opt4.MaxSize, []byte{byte(n >> 8), byte(n)}) }
 	for _, c := range []struct {
 		name       string
 		least      uint16
@@ -130,8 +131,8 @@ func TestLayout_W_036_W_037_SizeOfReplies(t *testing.T) {
 func TestLayout_W_037_NeverSend(t *testing.T) {
 	m := offered(t, func(c *config.Config) {
 		c.NeverSend, c.EchoClientID = []uint8{121, 249}, ptr(false)
-		c.Options = append(c.Options, option(optClasslessRoutes, 8, 10, 10, 67, 0, 1))
-	}, 1, with(optParameterList, []byte{1, 121, 249}), with(optClientID, []byte{1, 2, 3}))
+		c.Options = append(c.Options, option(opt4.Routes, 8, 10, 10, 67, 0, 1))
+	}, 1, with(opt4.ParameterList, []byte{1, 121, 249}), with(opt4.ClientID, []byte{1, 2, 3}))
 	if want := []byte{53, 54, 51, 58, 59, 1}; !bytes.Equal(m.codes(), want) {
 		t.Errorf("options %v, want %v", m.codes(), want)
 	}
@@ -139,8 +140,8 @@ func TestLayout_W_037_NeverSend(t *testing.T) {
 
 // Firmware requests few options, so its options are sent unrequested.
 func TestLayout_W_020_W_021_W_022_Firmware(t *testing.T) {
-	menu := option(optVendorOptions, 6, 1, 8, 255)
-	class := option(optVendorClass, []byte("PXEClient")...)
+	menu := option(opt4.VendorOptions, 6, 1, 8, 255)
+	class := option(opt4.VendorClass, []byte("PXEClient")...)
 	for _, c := range []struct {
 		name    string
 		vendor  string
@@ -165,16 +166,16 @@ func TestLayout_W_020_W_021_W_022_Firmware(t *testing.T) {
 				cfg.NeverSend = c.never
 				cfg.Subnets[4].Options = []config.Option{menu} // A file without any is refused.
 				cfg.NextServer, cfg.BootFile = ip("10.67.0.9"), "http://boot.example.org/a.efi"
-			}, 1, with(optVendorClass, c.vendor), with(optParameterList, []byte{1, 3}))
+			}, 1, with(opt4.VendorClass, c.vendor), with(opt4.ParameterList, []byte{1, 3}))
 			boots := c.vendor[0] != 'a'
-			wantOption(t, &m, optVendorClass, []byte(c.class))
-			if got := m.option(optVendorOptions) != nil; got != c.has43 {
+			wantOption(t, &m, opt4.VendorClass, []byte(c.class))
+			if got := m.option(opt4.VendorOptions) != nil; got != c.has43 {
 				t.Errorf("option 43 is sent: %v, want %v", got, c.has43)
 			}
 			if m.SIAddr != ip("10.67.0.9") || m.File == "" || m.NoOverload != boots {
 				t.Errorf("siaddr %v file %q overload forbidden %v", m.SIAddr, m.File, m.NoOverload)
 			}
-			if got := m.option(optTFTPServer) != nil && m.option(optBootFile) != nil; got != boots {
+			if got := m.option(opt4.TFTPServer) != nil && m.option(opt4.BootFile) != nil; got != boots {
 				t.Errorf("options 66 and 67 are sent unasked: %v, want %v", got, boots)
 			}
 		})
@@ -195,15 +196,15 @@ func TestLayout_W_022_HTTPClientOnlyWithAURL(t *testing.T) {
 		{url, "", "HTTPClient:site", "HTTPClient:site"},
 	} {
 		m := offered(t, func(cfg *config.Config) {
-			for code, text := range map[uint8]string{optBootFile: c.option, optVendorClass: c.class} {
+			for code, text := range map[uint8]string{opt4.BootFile: c.option, opt4.VendorClass: c.class} {
 				if text != "" {
 					cfg.Options = append(cfg.Options, option(code, []byte(text)...))
 				}
 			}
 			config.SortOptions(cfg.Options)
 			cfg.BootFile = c.field
-		}, 1, with(optVendorClass, "HTTPClient:Arch:00016"))
-		if got := string(m.option(optVendorClass)); got != c.want {
+		}, 1, with(opt4.VendorClass, "HTTPClient:Arch:00016"))
+		if got := string(m.option(opt4.VendorClass)); got != c.want {
 			t.Errorf("%+v: got option 60 %q", c, got)
 		}
 	}
@@ -222,7 +223,7 @@ func TestLayout_V4_063_V4_068_VendorSpaces(t *testing.T) {
 			{Code: 125, Data: []byte{0, 0, 0, 8, 3, 1, 1, 1, 0, 0, 0, 9, 3, 8, 1, 80}, Space: "enterprises"},
 		}
 		s.Reservations[0].AlwaysSend = []uint8{125}
-	}, 0x51, with(optParameterList, []byte{1}))
+	}, 0x51, with(opt4.ParameterList, []byte{1}))
 	wantOption(t, &m, 43, []byte{1, 1, 10, 2, 1, 21, 3, 1, 30})
 	wantOption(t, &m, 125, []byte{0, 0, 0, 8, 3, 1, 1, 1, 0, 0, 0, 9, 6, 7, 1, 70, 8, 1, 80})
 }
@@ -231,12 +232,12 @@ func TestLayout_W_036_OfferOfNoAddress(t *testing.T) {
 	w := newWorld(t, testConfig())
 	full(mayConfigure(1), func(c *config.Config) { c.MinReplySize = ptr(uint16(1500)) })(w)
 	in := heard("", "")
-	a := w.exchange(query(Discover, 1, with(optAutoConfigure, []byte{1})), in)
+	a := w.exchange(query(Discover, 1, with(opt4.AutoConfigure, []byte{1})), in)
 	if a.msg.Type != OfferMsg || a.msg.YIAddr != zero || a.msg.MinSize != 1500 {
 		t.Errorf("%v with %d octets at least, want an OFFER of nothing with 1500", a, a.msg.MinSize)
 	}
 	in.MTU = 1400 // V4-033: without fragmentation.
-	if a := w.exchange(query(Discover, 2, with(optAutoConfigure, []byte{1})), in); a.msg.MinSize != 1400 {
+	if a := w.exchange(query(Discover, 2, with(opt4.AutoConfigure, []byte{1})), in); a.msg.MinSize != 1400 {
 		t.Errorf("%v with %d octets at least by way of an interface of 1400", a, a.msg.MinSize)
 	}
 }

@@ -8,12 +8,13 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // decline handles a client that found its new address in use (RFC 2131 §4.3.3, V4-170 … V4-176). There is no
 // reply. RFC 1541 clients put the address in ciaddr.
 func (c *chooser) decline() Decision {
-	a, ok := c.query.addr(optRequestedAddress)
+	a, ok := c.query.addr(opt4.RequestedAddress)
 	if !ok {
 		a = c.query.CIAddr
 	}

@@ -9,6 +9,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // inCIAddr puts the client's address into ciaddr.
@@ -18,7 +19,7 @@ func inCIAddr(q *Query) *Query {
 }
 
 func TestDecline_RFC2131_4_3_3(t *testing.T) {
-	what, own := with(optRequestedAddress, "10.67.0.120"), with(optServerID, addrN1)
+	what, own := with(opt4.RequestedAddress, "10.67.0.120"), with(opt4.ServerID, addrN1)
 	for _, c := range []struct {
 		name  string
 		scene func(*world)
@@ -34,10 +35,10 @@ func TestDecline_RFC2131_4_3_3(t *testing.T) {
 		{"V4-172 another's lease", bound(9, "10.67.0.120"), query(Decline, 1, what, own), outcome.NotHolder, false},
 		{"V4-173 no server identifier", bound(1, "10.67.0.120"), query(Decline, 1, what), 0, true},
 		{"V4-174 another server's", bound(1, "10.67.0.120"),
-			query(Decline, 1, what, with(optServerID, "10.67.0.9")),
+			query(Decline, 1, what, with(opt4.ServerID, "10.67.0.9")),
 			outcome.OtherServer, false},
 		{"V4-176 its reservation", bound(0x51, "10.67.0.50"),
-			query(Decline, 0x51, with(optRequestedAddress, "10.67.0.50"), own), 0, true},
+			query(Decline, 0x51, with(opt4.RequestedAddress, "10.67.0.50"), own), 0, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())
@@ -48,7 +49,7 @@ func TestDecline_RFC2131_4_3_3(t *testing.T) {
 			if a.why != c.want || a.msg.Type != 0 || a.result.Refusal != storage.Granted {
 				t.Errorf("got %v, want no reply and why %d", a, c.want)
 			}
-			asked, _ := c.q.addr(optRequestedAddress)
+			asked, _ := c.q.addr(opt4.RequestedAddress)
 			if !asked.IsValid() {
 				asked = c.q.CIAddr
 			}
@@ -63,7 +64,7 @@ func TestDecline_RFC2131_4_3_3(t *testing.T) {
 func TestDecline_V4_176_AnotherAddressThen(t *testing.T) {
 	w := newWorld(t, testConfig())
 	bound(0x51, "10.67.0.50")(w)
-	w.exchange(query(Decline, 0x51, with(optRequestedAddress, "10.67.0.50")), heard("", ""))
+	w.exchange(query(Decline, 0x51, with(opt4.RequestedAddress, "10.67.0.50")), heard("", ""))
 	a := w.exchange(query(Discover, 0x51), heard("", ""))
 	if a.msg.Type != OfferMsg || !pool67().Contains(a.msg.YIAddr) {
 		t.Errorf("got %v, want an OFFER from the pool", a)
@@ -71,7 +72,7 @@ func TestDecline_V4_176_AnotherAddressThen(t *testing.T) {
 }
 
 func TestRelease_RFC2131_4_3_4(t *testing.T) {
-	own := with(optServerID, addrN1)
+	own := with(opt4.ServerID, addrN1)
 	release := func(i byte, a string, o ...Option) *Query { return query(Release, i, o...).from("", a) }
 	from := func(a string) *dhcp.Ingress { return heard(a, "10.67.0.2") }
 	for _, c := range []struct {
@@ -85,10 +86,10 @@ func TestRelease_RFC2131_4_3_4(t *testing.T) {
 		{"V4-182 no server identifier", release(1, "10.67.0.120"), from("10.67.0.120"), 0},
 		{
 			"V4-182 another server's",
-			release(1, "10.67.0.120", with(optServerID, "10.67.0.9")), from("10.67.0.120"), outcome.OtherServer,
+			release(1, "10.67.0.120", with(opt4.ServerID, "10.67.0.9")), from("10.67.0.120"), outcome.OtherServer,
 		},
 		{"V4-182 requested address is ignored", release(1, "10.67.0.120", own,
-			with(optRequestedAddress, "10.67.0.9")),
+			with(opt4.RequestedAddress, "10.67.0.9")),
 			from("10.67.0.120"), 0},
 		{"no address", query(Release, 1, own), from("10.67.0.120"), outcome.NothingAsked},
 		{"from another address", release(1, "10.67.0.120", own), from("10.67.0.9"), outcome.WrongSource},
@@ -122,7 +123,7 @@ func TestRelease_RFC2131_4_3_4(t *testing.T) {
 // another client certainly holds the address.
 func TestLeaving_TheLogJudgesWhatThisNodeDoesNotKnow(t *testing.T) {
 	const a = "10.67.0.120"
-	what := with(optRequestedAddress, a)
+	what := with(opt4.RequestedAddress, a)
 	decline, release := query(Decline, 1, what), query(Release, 1).from("", a)
 	late := func(w *world) {
 		bound(9, a)(w)
@@ -204,8 +205,8 @@ func TestInform_RFC2131_4_3_5(t *testing.T) {
 			"V4-196 where we may not deny",
 			query(Inform, 1).from("10.71.0.1", "10.71.0.20"), relayed("10.71.0.1"), 0,
 		},
-		{"V4-197 server and address named", query(Inform, 1, with(optServerID, "10.67.0.9"),
-			with(optRequestedAddress, "10.67.0.9")).from("", "10.67.0.20"), heard("10.67.0.20", ""), 0},
+		{"V4-197 server and address named", query(Inform, 1, with(opt4.ServerID, "10.67.0.9"),
+			with(opt4.RequestedAddress, "10.67.0.9")).from("", "10.67.0.20"), heard("10.67.0.20", ""), 0},
 		{
 			"V4-198 no subnet of ours",
 			query(Inform, 1).from("", "10.99.0.20"), heard("10.99.0.20", "10.67.0.2"), outcome.UnknownLink,
@@ -214,8 +215,8 @@ func TestInform_RFC2131_4_3_5(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())
 			before := w.view().Index()
-			c.q.Options.Append(optParameterList, []byte{1, 6, 51, 58, 59})
-			c.q.Options.Append(optRelayInfo, []byte{1, 1, 7})
+			c.q.Options.Append(opt4.ParameterList, []byte{1, 6, 51, 58, 59})
+			c.q.Options.Append(opt4.RelayInfo, []byte{1, 1, 7})
 			a := w.exchange(c.q, c.in)
 			if a.why != c.want || a.d.Proposal.Command != nil || w.view().Index() != before {
 				t.Fatalf("V4-195 got %v, want why %d and nothing asked of the log", a, c.want)
@@ -255,7 +256,7 @@ func TestDecline_V4_172_GivenAnewSince(t *testing.T) {
 		upper lease.Instant
 		want  bool
 	}{{free - 1, true}, {free, false}} {
-		q := query(Decline, 1, with(optRequestedAddress, "10.67.0.120"))
+		q := query(Decline, 1, with(opt4.RequestedAddress, "10.67.0.120"))
 		self := w.self
 		self.Upper, self.Anchored = c.upper, true
 		in := heard("", "")

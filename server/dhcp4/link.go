@@ -7,6 +7,7 @@ import (
 
 	"port67/server/dhcp/outcome"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // The node names the link in its command, so the log needs no knowledge of interfaces. For the same reason,
@@ -49,7 +50,7 @@ func (c *chooser) find(has netip.Addr) (clientLink, outcome.Outcome) {
 	var p clientLink
 	var ok bool
 	selection, selected := c.linkSelection(q)
-	wanted, wants := q.addr(optSubnetSelection)
+	wanted, wants := q.addr(opt4.SubnetSelection)
 	switch {
 	case selected:
 		p.subnet, ok = compiled.SubnetOf(selection)
@@ -145,7 +146,7 @@ func (s *Sender) expected() bool {
 	if !s.query.CIAddr.IsUnspecified() {
 		return l.Contains(s.query.CIAddr)
 	}
-	asked, ok := s.query.addr(optRequestedAddress)
+	asked, ok := s.query.addr(opt4.RequestedAddress)
 	return ok && l.Contains(asked)
 }
 

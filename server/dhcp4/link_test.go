@@ -7,6 +7,7 @@ import (
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // subnetOn returns the subnet 10.N.0.0/24 with a pool, modified by say.
@@ -82,7 +83,7 @@ func TestLink_RelayAgentOfSeveral(t *testing.T) {
 		subnetOn(81, nil),
 	}, []placed{
 		{"without link selection", query(Discover, 1).from("10.81.0.1", ""), relayed("10.81.0.1"), "10.81.0.0/24", 0},
-		{"an address of the other", query(Discover, 1, with(optRequestedAddress, "10.80.0.120")).from("10.81.0.1", ""),
+		{"an address of the other", query(Discover, 1, with(opt4.RequestedAddress, "10.80.0.120")).from("10.81.0.1", ""),
 			relayed("10.81.0.1"), "10.81.0.0/24", 0},
 	})
 	runPlaced(t, []config.Subnet{
@@ -110,9 +111,9 @@ func TestLink_SeveralSubnetsOnOneInterface(t *testing.T) {
 	}, []placed{
 		{"new", query(Discover, 1), both(), "10.81.0.0/24", 0},
 		{"reserved in the second", query(Discover, 2), both(), "10.82.0.9/32", 0},
-		{"names an address of the second", query(Discover, 1, with(optRequestedAddress, "10.82.0.120")), both(),
+		{"names an address of the second", query(Discover, 1, with(opt4.RequestedAddress, "10.82.0.120")), both(),
 			"10.82.0.120/32", 0},
-		{"names an address of another link", query(Discover, 1, with(optRequestedAddress, "10.83.0.120")), both(),
+		{"names an address of another link", query(Discover, 1, with(opt4.RequestedAddress, "10.83.0.120")), both(),
 			"10.81.0.0/24", 0},
 	})
 	runPlaced(t, []config.Subnet{
@@ -145,8 +146,8 @@ func TestLink_ByNameOfTheInterface(t *testing.T) {
 	if got := offer.msg.ServerID; got != none.Elsewhere {
 		t.Errorf("server identifier %v, want the node's address on another interface, %v", got, none.Elsewhere)
 	}
-	ack := w.exchange(query(Request, 1, with(optServerID, "10.67.0.2"),
-		with(optRequestedAddress, offer.msg.YIAddr.String())), &none)
+	ack := w.exchange(query(Request, 1, with(opt4.ServerID, "10.67.0.2"),
+		with(opt4.RequestedAddress, offer.msg.YIAddr.String())), &none)
 	a := offer.msg.YIAddr
 	if ack.msg.Type != ACK || ack.msg.YIAddr != a {
 		t.Errorf("got %v, want an ACK for %v", ack, a)

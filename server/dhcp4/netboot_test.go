@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp/outcome"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // netbootWorld configures the boot server and the boot file, with one setting each.
@@ -18,13 +19,13 @@ func netbootWorld(t *testing.T) *world {
 
 // W-020, V4-036, V4-047, V4-049: one setting fills the field and the option, and nothing is overloaded.
 func TestNetboot_W_020_OneSetting(t *testing.T) {
-	m, _ := dora(t, netbootWorld(t), query(Discover, 1, with(optVendorClass, "PXEClient:Arch:00000")), heard("", ""))
+	m, _ := dora(t, netbootWorld(t), query(Discover, 1, with(opt4.VendorClass, "PXEClient:Arch:00000")), heard("", ""))
 	if m.SIAddr != ip("10.67.0.9") || m.SName != "boot.example.org" || m.File != "pxe.0" || !m.NoOverload {
 		t.Errorf("siaddr %v, sname %q, file %q, overload forbidden %t", m.SIAddr, m.SName, m.File, m.NoOverload)
 	}
-	wantOption(t, &m, optTFTPServer, []byte("boot.example.org"))
-	wantOption(t, &m, optBootFile, []byte("pxe.0"))
-	if codes := m.codes(); !slices.Equal(codes[:3], []byte{optMessageType, optServerID, optLeaseTime}) {
+	wantOption(t, &m, opt4.TFTPServer, []byte("boot.example.org"))
+	wantOption(t, &m, opt4.BootFile, []byte("pxe.0"))
+	if codes := m.codes(); !slices.Equal(codes[:3], []byte{opt4.MessageType, opt4.ServerID, opt4.LeaseTime}) {
 		t.Errorf("options %v, want 53, 54 and 51 first", codes)
 	}
 	if m.MaxSize != sizeMin {
@@ -37,18 +38,18 @@ func TestNetboot_W_020_OneSetting(t *testing.T) {
 func TestNetboot_W_025_NoMachineIdentifier(t *testing.T) {
 	w := netbootWorld(t)
 	rom := func(kind MessageType, o ...Option) *Query {
-		return query(kind, 1, append(o, with(optVendorClass, "PXEClient:Arch:00000:UNDI:002001"))...)
+		return query(kind, 1, append(o, with(opt4.VendorClass, "PXEClient:Arch:00000:UNDI:002001"))...)
 	}
 	offer := w.exchange(rom(Discover), heard("", ""))
-	if offer.why != 0 || offer.msg.option(optMachineID) != nil {
-		t.Fatalf("%v, option 97 %x; want an OFFER without it", offer, offer.msg.option(optMachineID))
+	if offer.why != 0 || offer.msg.option(opt4.MachineID) != nil {
+		t.Fatalf("%v, option 97 %x; want an OFFER without it", offer, offer.msg.option(opt4.MachineID))
 	}
-	stray := w.exchange(rom(Request, with(optServerID, "10.67.0.250"), with(optRequestedAddress, "10.67.0.77")),
+	stray := w.exchange(rom(Request, with(opt4.ServerID, "10.67.0.250"), with(opt4.RequestedAddress, "10.67.0.77")),
 		heard("", ""))
 	if stray.why != outcome.OtherServer || stray.d.Proposal.Command != nil {
 		t.Errorf("%v, want silence: it takes the offer of another server, which it never had", stray)
 	}
-	ack := w.exchange(rom(Request, with(optServerID, addrN1), with(optRequestedAddress, offer.msg.YIAddr)),
+	ack := w.exchange(rom(Request, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, offer.msg.YIAddr)),
 		heard("", ""))
 	if ack.msg.Type != ACK {
 		t.Errorf("%v, want an ACK", ack)
@@ -61,15 +62,15 @@ func TestNetboot_W_027_RaspberryPi(t *testing.T) {
 	w := netbootWorld(t)
 	w.reconfigure(func(c *config.Config) {
 		c.NextServer = ip("10.67.0.9")
-		c.Options = append(c.Options, option(optVendorOptions, []byte("Raspberry Pi Boot")...))
+		c.Options = append(c.Options, option(opt4.VendorOptions, []byte("Raspberry Pi Boot")...))
 		slices.SortFunc(c.Options, func(a, b config.Option) int { return int(a.Code) - int(b.Code) })
 	})
-	m, _ := dora(t, w, query(Discover, 1, with(optVendorClass, "PXEClient:Arch:00000:UNDI:002001"),
-		with(optMachineID, []byte{0, 1, 2})), heard("", ""))
+	m, _ := dora(t, w, query(Discover, 1, with(opt4.VendorClass, "PXEClient:Arch:00000:UNDI:002001"),
+		with(opt4.MachineID, []byte{0, 1, 2})), heard("", ""))
 	if m.SIAddr != ip("10.67.0.9") {
 		t.Errorf("siaddr %v, want next-server", m.SIAddr)
 	}
-	wantOption(t, &m, optSubnetMask, []byte{255, 255, 255, 0})
-	wantOption(t, &m, optRouter, []byte{10, 67, 0, 1})
-	wantOption(t, &m, optVendorOptions, []byte("Raspberry Pi Boot"))
+	wantOption(t, &m, opt4.SubnetMask, []byte{255, 255, 255, 0})
+	wantOption(t, &m, opt4.Routers, []byte{10, 67, 0, 1})
+	wantOption(t, &m, opt4.VendorOptions, []byte("Raspberry Pi Boot"))
 }

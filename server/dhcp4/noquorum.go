@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp/outcome"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // withoutQuorum decides about a DISCOVER or a REQUEST from NodeFacts.NoQuorumCopy. A reserved device gets its
@@ -47,6 +48,6 @@ func (c *chooser) needsLabels(a netip.Addr) bool {
 // bootFile returns the server and the file from which the client boots at address a.
 func (d *Decision) bootFile(a netip.Addr) [3]string {
 	g, _ := d.grant(a, 0)
-	option, _ := g.Option(optBootFile)
+	option, _ := g.Option(opt4.BootFile)
 	return [3]string{g.NextServer.String(), g.BootFile, string(option)}
 }

@@ -7,6 +7,7 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // The ranks by which options are dropped from a reply that is too large (V4-037): unrequested options first,
@@ -38,20 +39,20 @@ type builder struct {
 func (d *Decision) options(m *Message, g *grant, room *Scratch) []ReplyOption {
 	b := builder{d: d, g: *g, room: room}
 	b.list, b.room.octets = slices.Grow(b.room.list[:0], 16), slices.Grow(b.room.octets[:0], 32)
-	b.put(optMessageType, RankKeep, b.short(byte(m.Type)))
-	b.put(optServerID, RankKeep, b.short(d.serverID.AsSlice()...))
+	b.put(opt4.MessageType, RankKeep, b.short(byte(m.Type)))
+	b.put(opt4.ServerID, RankKeep, b.short(d.serverID.AsSlice()...))
 	if d.query.Type != Inform {
 		b.times()
 	}
 	if d.Proposal.Rapid {
-		b.put(optRapidCommit, RankKeep, nil)
+		b.put(opt4.RapidCommit, RankKeep, nil)
 	}
 	wanted, listed := d.query.Wanted()
-	if !slices.Contains(wanted, optSubnetMask) {
+	if !slices.Contains(wanted, opt4.SubnetMask) {
 		b.mask()
 	}
 	for i, code := range wanted {
-		if code == optRouter {
+		if code == opt4.Routers {
 			b.mask()
 		}
 		rank := rankRequested + uint16(i)
@@ -63,9 +64,9 @@ func (d *Decision) options(m *Message, g *grant, room *Scratch) []ReplyOption {
 	b.alwaysSent()
 	b.boot(m)
 	b.nonce(m)
-	if _, asks := d.query.Options.Get(optFQDN); asks && d.query.Type != Inform {
+	if _, asks := d.query.Options.Get(opt4.FQDN); asks && d.query.Type != Inform {
 		if name := d.query.answerFQDN(d.dnsName.At(d.Config, m.YIAddr)); name != nil {
-			b.put(optFQDN, rankRequested, name)
+			b.put(opt4.FQDN, rankRequested, name)
 		}
 	}
 	b.room.list = d.echo(b.list, m, g.EchoClientID)
@@ -77,8 +78,8 @@ func (d *Decision) options(m *Message, g *grant, room *Scratch) []ReplyOption {
 // can follow it without putting a Pad between options, which Zephyr and other clients mishandle (see package
 // server/dhcp4/wire4).
 func bootFileLast(list []ReplyOption) {
-	for i := 0; i+1 < len(list) && list[i+1].Code != optRelayInfo; i++ {
-		if list[i].Code == optBootFile {
+	for i := 0; i+1 < len(list) && list[i+1].Code != opt4.RelayInfo; i++ {
+		if list[i].Code == opt4.BootFile {
 			list[i], list[i+1] = list[i+1], list[i]
 		}
 	}
@@ -100,17 +101,17 @@ func (b *builder) nonce(m *Message) {
 	case m.Type == OfferMsg:
 		b.put(optNonceCapable, rankRequested, []byte{HMACMD5})
 	case m.Type == ACK && b.d.query.Type != Inform:
-		b.put(optAuthentication, RankKeep, b.d.nonces.Nonce(m.YIAddr, m.XID, b.g.now))
+		b.put(opt4.Authentication, RankKeep, b.d.nonces.Nonce(m.YIAddr, m.XID, b.g.now))
 	}
 }
 
 // Wanted returns the client's parameter request list. If the client sent none, Wanted returns false and a
 // default list with the options that boot ROMs expect (V4-061).
 func (q *Query) Wanted() ([]byte, bool) {
-	if list, _ := q.Options.Get(optParameterList); len(list) > 0 {
+	if list, _ := q.Options.Get(opt4.ParameterList); len(list) > 0 {
 		return list, true
 	}
-	return []byte{optSubnetMask, optRouter, optDNS, optDomainName}, false
+	return []byte{opt4.SubnetMask, opt4.Routers, opt4.DNSServers, opt4.DomainName}, false
 }
 
 // put appends an option unless it is there already (V4-060).
@@ -136,34 +137,34 @@ func (b *builder) alwaysSent() {
 
 // times appends lease time, T1 and T2.
 func (b *builder) times() {
-	b.put(optLeaseTime, RankKeep, b.short(seconds(b.g.told)...))
+	b.put(opt4.LeaseTime, RankKeep, b.short(seconds(b.g.told)...))
 	t1, t2 := sentTimers(b.g.told, b.g.Effective, b.d.Key, b.d.Answer.shortened)
 	if t1 != 0 {
-		b.put(optT1, RankKeep, b.short(seconds(t1)...))
+		b.put(opt4.T1, RankKeep, b.short(seconds(t1)...))
 	}
 	if t2 != 0 {
-		b.put(optT2, RankKeep, b.short(seconds(t2)...))
+		b.put(opt4.T2, RankKeep, b.short(seconds(t2)...))
 	}
 }
 
 // mask appends the subnet mask.
-func (b *builder) mask() { b.value(optSubnetMask, RankKeep) }
+func (b *builder) mask() { b.value(opt4.SubnetMask, RankKeep) }
 
 // value appends a configured or derived option. It skips options that a server never sends, or that have
 // their own rules (V4-051, V4-052, V4-055).
 func (b *builder) value(code uint8, rank uint16) {
 	switch code {
-	case 0, optRequestedAddress, optLeaseTime, optOverload, optMessageType, optServerID, optParameterList,
-		optMaxSize, optT1, optT2, optClientID, optRapidCommit, optFQDN, optRelayInfo, optSubnetSelection,
-		optAuthentication, optNonceCapable, 255:
+	case 0, opt4.RequestedAddress, opt4.LeaseTime, opt4.Overload, opt4.MessageType, opt4.ServerID, opt4.ParameterList,
+		opt4.MaxSize, opt4.T1, opt4.T2, opt4.ClientID, opt4.RapidCommit, opt4.FQDN, opt4.RelayInfo, opt4.SubnetSelection,
+		opt4.Authentication, optNonceCapable, 255:
 		return
-	case optSubnetMask:
+	case opt4.SubnetMask:
 		rank = RankKeep
 	}
 	if b.have[code] || b.g.NeverSend[code] {
 		return
 	}
-	if code == optVendorClass {
+	if code == opt4.VendorClass {
 		if data := b.vendorClass(); data != nil {
 			b.put(code, rank, data)
 		}
@@ -179,31 +180,31 @@ func (b *builder) value(code uint8, rank uint16) {
 // derived returns the value of an option that is not configured but follows from other settings, or nil.
 func (b *builder) derived(code uint8) []byte {
 	switch code {
-	case optSubnetMask:
+	case opt4.SubnetMask:
 		return binary.BigEndian.AppendUint32(nil, ^uint32(0)<<(32-b.g.subnet.Prefix.Bits()))
-	case optBroadcast:
+	case opt4.Broadcast:
 		if b.g.subnet.Prefix.Bits() < 31 {
 			return config.LastAddr(b.g.subnet.Prefix).AsSlice()
 		}
-	case optHostname:
+	case opt4.Hostname:
 		if b.g.reservation != nil {
 			if name := b.g.reservation.HostnameFor(b.d.keys...); name != "" {
 				return []byte(name)
 			}
 		}
-	case optTFTPServer:
+	case opt4.TFTPServer:
 		switch {
 		case b.g.ServerName != "":
 			return []byte(b.g.ServerName)
 		case b.g.NextServer.Is4() && !b.g.NextServer.IsUnspecified(): // 0.0.0.0 means no next server.
 			return []byte(b.g.NextServer.String())
 		}
-	case optBootFile:
+	case opt4.BootFile:
 		if b.g.BootFile != "" {
 			return []byte(b.g.BootFile)
 		}
-	case optMSRoutes: // V4-066
-		data, _ := b.g.Effective.Option(optClasslessRoutes)
+	case opt4.MSRoutes: // V4-066
+		data, _ := b.g.Effective.Option(opt4.Routes)
 		return data
 	}
 	return nil
@@ -214,27 +215,27 @@ func (b *builder) derived(code uint8) []byte {
 // file name unrequested if it is too long for the file field.
 func (b *builder) boot(m *Message) {
 	if m.File != b.g.BootFile {
-		b.value(optBootFile, rankUnrequested)
+		b.value(opt4.BootFile, rankUnrequested)
 	}
 	if !b.d.query.boots() {
 		return
 	}
-	for _, code := range [...]uint8{optVendorClass, optVendorOptions, optTFTPServer, optBootFile} {
+	for _, code := range [...]uint8{opt4.VendorClass, opt4.VendorOptions, opt4.TFTPServer, opt4.BootFile} {
 		b.value(code, rankUnrequested)
 	}
-	if id, ok := b.d.query.Options.Get(optMachineID); ok && !b.g.NeverSend[optMachineID] {
-		b.put(optMachineID, rankUnrequested, id)
+	if id, ok := b.d.query.Options.Get(opt4.MachineID); ok && !b.g.NeverSend[opt4.MachineID] {
+		b.put(opt4.MachineID, rankUnrequested, id)
 	}
 }
 
 // formed returns the value of an option in the layout that the settings specify for this client.
 func (b *builder) formed(code uint8, data []byte) []byte {
 	switch code {
-	case optHostname, optDomainName, optTFTPServer, optBootFile: // W-007
+	case opt4.Hostname, opt4.DomainName, opt4.TFTPServer, opt4.BootFile: // W-007
 		if b.g.Layout.NULTerminate && len(data) > 0 && data[len(data)-1] != 0 {
 			return append(slices.Clip(data), 0)
 		}
-	case optClasslessRoutes, optMSRoutes: // V4-066
+	case opt4.Routes, opt4.MSRoutes: // V4-066
 		if b.g.Layout.AddDefaultTo121 {
 			return b.withDefault(data)
 		}
@@ -244,7 +245,7 @@ func (b *builder) formed(code uint8, data []byte) []byte {
 
 // withDefault adds a default route through the first router of option 3, unless routes already has one.
 func (b *builder) withDefault(routes []byte) []byte {
-	routers, _ := b.g.Effective.Option(optRouter)
+	routers, _ := b.g.Effective.Option(opt4.Routers)
 	if len(routers) < 4 || config.HasDefaultRoute(routes) {
 		return routes
 	}
@@ -261,14 +262,14 @@ var (
 // discards an offer that has it without a URL (W-022). PXE firmware takes it to mean that the sender is a
 // boot server and then asks only that server, which works only if option 43 gives its address (W-021).
 func (b *builder) vendorClass() []byte {
-	data, _ := b.g.Effective.Option(optVendorClass)
-	_, vendor := b.g.Effective.Option(optVendorOptions)
+	data, _ := b.g.Effective.Option(opt4.VendorClass)
+	_, vendor := b.g.Effective.Option(opt4.VendorOptions)
 	switch http, said := b.d.query.vendor(string(httpClient)), bytes.HasPrefix(data, httpClient); {
 	case http && !said && b.hasBootURL():
 		return httpClient
 	case http && said && !b.hasBootURL():
 		return nil
-	case bytes.HasPrefix(data, pxeClient) && (!vendor || b.g.NeverSend[optVendorOptions]):
+	case bytes.HasPrefix(data, pxeClient) && (!vendor || b.g.NeverSend[opt4.VendorOptions]):
 		return nil
 	}
 	return data
@@ -276,8 +277,8 @@ func (b *builder) vendorClass() []byte {
 
 // hasBootURL reports whether the boot file is an HTTP or HTTPS URL. Firmware prefers option 67 to the header.
 func (b *builder) hasBootURL() bool {
-	file, ok := b.g.Effective.Option(optBootFile)
-	if !ok || b.g.NeverSend[optBootFile] && b.g.BootFile != "" {
+	file, ok := b.g.Effective.Option(opt4.BootFile)
+	if !ok || b.g.NeverSend[opt4.BootFile] && b.g.BootFile != "" {
 		file = []byte(b.g.BootFile)
 	}
 	scheme, _, found := bytes.Cut(file, []byte("://"))
@@ -290,15 +291,15 @@ func (b *builder) hasBootURL() bool {
 // empty (V4-055, V4-056) or the reply bypasses the relay agent (V4-191).
 func (s *Sender) echo(list []ReplyOption, m *Message, clientID bool) []ReplyOption {
 	q := s.query
-	if id, _ := q.Options.Get(optClientID); len(id) > 0 && clientID {
-		list = append(list, ReplyOption{Code: optClientID, Data: id})
+	if id, _ := q.Options.Get(opt4.ClientID); len(id) > 0 && clientID {
+		list = append(list, ReplyOption{Code: opt4.ClientID, Data: id})
 	}
-	if s, sent := q.Options.Get(optSubnetSelection); sent && m.Type != NAK {
-		list = append(list, ReplyOption{Code: optSubnetSelection, Data: s})
+	if s, sent := q.Options.Get(opt4.SubnetSelection); sent && m.Type != NAK {
+		list = append(list, ReplyOption{Code: opt4.SubnetSelection, Data: s})
 	}
 	straight := q.Relayed() && m.GIAddr.IsUnspecified()
-	if rai, _ := q.Options.Get(optRelayInfo); len(rai) > 0 && !straight && s.returnsRelayInfo() {
-		list = append(list, ReplyOption{Code: optRelayInfo, Data: rai})
+	if rai, _ := q.Options.Get(opt4.RelayInfo); len(rai) > 0 && !straight && s.returnsRelayInfo() {
+		list = append(list, ReplyOption{Code: opt4.RelayInfo, Data: rai})
 	}
 	return list
 }

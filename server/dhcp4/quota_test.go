@@ -7,6 +7,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // quotaWorld has one client per circuit on the link behind the relay.
@@ -22,7 +23,7 @@ func quotaWorld(t *testing.T) *world {
 // behind returns q as it arrives through circuit "a" of the relay agent.
 func behind(q *Query) *Query {
 	q.GIAddr = relayG
-	q.Options.Append(optRelayInfo, []byte{1, 1, 'a'})
+	q.Options.Append(opt4.RelayInfo, []byte{1, 1, 'a'})
 	return q
 }
 
@@ -35,11 +36,11 @@ func TestOverLimit_P13_SilenceAndDenial(t *testing.T) {
 	if a.why != outcome.OverLimit || a.d.Proposal.Command != nil {
 		t.Errorf("DISCOVER: %v, want silence without a command", a)
 	}
-	select1 := behind(query(Request, 2, with(optRequestedAddress, "10.68.0.102"), with(optServerID, addrN1)))
+	select1 := behind(query(Request, 2, with(opt4.RequestedAddress, "10.68.0.102"), with(opt4.ServerID, addrN1)))
 	if a = w.exchange(select1, in); a.verdict() != nak || a.result.Refusal != storage.OverLimit {
 		t.Errorf("REQUEST: %v, want a committed NAK", a)
 	}
-	wantOption(t, &a.msg, optMessage, []byte("address limit reached for this line or device class"))
+	wantOption(t, &a.msg, opt4.Message, []byte("address limit reached for this line or device class"))
 	offer := Decision{Sender: Sender{query: query(Discover, 2)}, Reply: OfferMsg}
 	if _, why := Reply(&offer, storage.Result{Refusal: storage.OverLimit}, &Scratch{}); why != outcome.OverLimit {
 		t.Errorf("an Offer that the log refused: %d, want silence", why)
@@ -52,7 +53,7 @@ func TestOverLimit_P13_SilenceAndDenial(t *testing.T) {
 	// period.
 	w.advance(lease.Seconds(w.lease("10.68.0.101").Booked - w.now))
 	w.bind(behind(query(Request, 2)), "10.68.0.0/24", "10.68.0.102")
-	reboots := behind(query(Request, 1, with(optRequestedAddress, "10.68.0.101")))
+	reboots := behind(query(Request, 1, with(opt4.RequestedAddress, "10.68.0.101")))
 	if a = w.exchange(reboots, in); a.why != outcome.HolderWaits {
 		t.Errorf("P13 the last holder before R: %v, want silence", a)
 	}

@@ -7,6 +7,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // quick enables rapid commit for 10.67.0.0/24.
@@ -14,7 +15,7 @@ func quick(c *config.Config) { c.Subnets[0].RapidCommit = ptr(true) }
 
 // rapidly is a DISCOVER of client i that asks for rapid commit.
 func rapidly(i byte, options ...Option) *Query {
-	return query(Discover, i, append(options, Option{Code: optRapidCommit})...)
+	return query(Discover, i, append(options, Option{Code: opt4.RapidCommit})...)
 }
 
 func TestDiscover_V4_111_RapidCommit(t *testing.T) {
@@ -27,10 +28,10 @@ func TestDiscover_V4_111_RapidCommit(t *testing.T) {
 		addr   string      // empty: any of the pool
 	}{
 		{"W-015 asked for and on", quick, nil, rapidly(1), ACK, ""},
-		{"with an address asked for", quick, nil, rapidly(1, with(optRequestedAddress, "10.67.0.150")), ACK, "10.67.0.150"},
+		{"with an address asked for", quick, nil, rapidly(1, with(opt4.RequestedAddress, "10.67.0.150")), ACK, "10.67.0.150"},
 		{"the address it has", quick, bound(1, "10.67.0.120"), rapidly(1), ACK, "10.67.0.120"},
 		{"the address reserved for it", quick, nil, rapidly(0x51), ACK, "10.67.0.50"},
-		{"an option that is not empty, RFC 4039 §4", quick, nil, query(Discover, 1, with(optRapidCommit, []byte{1})), ACK, ""},
+		{"an option that is not empty, RFC 4039 §4", quick, nil, query(Discover, 1, with(opt4.RapidCommit, []byte{1})), ACK, ""},
 		{"not asked for", quick, nil, query(Discover, 1), OfferMsg, ""},
 		{"off by default", nil, nil, rapidly(1), OfferMsg, ""},
 		{"off for its pool", func(c *config.Config) {
@@ -69,7 +70,7 @@ func TestDiscover_V4_111_RapidCommit(t *testing.T) {
 			}
 			has := false
 			for _, code := range a.msg.codes() {
-				has = has || code == optRapidCommit
+				has = has || code == opt4.RapidCommit
 			}
 			if has != (c.want == ACK) {
 				t.Errorf("options %v: option 80 belongs into the ACK and nowhere else", a.msg.codes())
@@ -81,7 +82,7 @@ func TestDiscover_V4_111_RapidCommit(t *testing.T) {
 			if l.Status != lease.Bound || l.Client != a.d.Key || l.AckedTime != a.result.AckedTime {
 				t.Errorf("lease %+v, want one of the client that is bound for what it was told", l)
 			}
-			wantOption(t, &a.msg, optLeaseTime, seconds(a.result.AckedTime))
+			wantOption(t, &a.msg, opt4.LeaseTime, seconds(a.result.AckedTime))
 			if a.d.Drop == false || a.d.Proposal.Stranger != (c.addr != "10.67.0.120") {
 				t.Errorf("drop %v, stranger %v", a.d.Drop, a.d.Proposal.Stranger)
 			}
@@ -99,8 +100,8 @@ func TestDiscover_V4_111_OneBinding(t *testing.T) {
 		t.Fatal("n2's turn is not waited for")
 	}
 	w.own(func(int) storage.NodeID { return n1 })
-	first := w.decide(rapidly(1, with(optRequestedAddress, "10.67.0.150")), heard("", ""))
-	second := w.decide(rapidly(1, with(optRequestedAddress, "10.67.0.160")), heard("", ""))
+	first := w.decide(rapidly(1, with(opt4.RequestedAddress, "10.67.0.150")), heard("", ""))
+	second := w.decide(rapidly(1, with(opt4.RequestedAddress, "10.67.0.160")), heard("", ""))
 	for _, d := range []Decision{first, second} {
 		r := w.apply(d.Proposal.Command)
 		m, why := Reply(&d, r, &Scratch{})
@@ -126,7 +127,7 @@ func TestDiscover_V4_111_Refused(t *testing.T) {
 	}
 	d.WithoutRapidCommit()
 	m, why := Reply(&d, d.Answer.Result, &Scratch{})
-	if why != 0 || m.Type != OfferMsg || d.Proposal.Command != nil || m.option(optRapidCommit) != nil {
+	if why != 0 || m.Type != OfferMsg || d.Proposal.Command != nil || m.option(opt4.RapidCommit) != nil {
 		t.Errorf("slowly: got %v with %v, want an OFFER that is held here", m.Type, m.codes())
 	}
 }
@@ -156,7 +157,7 @@ func TestDiscover_V4_115_MinSecs(t *testing.T) {
 			t.Errorf("secs %#x: got %v, want %d", c.secs, a, c.want)
 		}
 	}
-	req := query(Request, 1, with(optRequestedAddress, "10.67.0.150"), with(optServerID, addrN1))
+	req := query(Request, 1, with(opt4.RequestedAddress, "10.67.0.150"), with(opt4.ServerID, addrN1))
 	if a := w.exchange(req, heard("", "")); a.verdict() != ack {
 		t.Errorf("a REQUEST: got %v, want an ACK whatever secs say", a)
 	}

@@ -7,6 +7,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // Option 82 selects links and classes, but any host can write it. Trust depends on giaddr alone, because the
@@ -48,7 +49,7 @@ func (c *chooser) heedRelayAgent() outcome.Outcome {
 			c.relay = c.Config.Relay(giaddr, c.ingress.Src.Addr())
 		}
 	}
-	_, says := c.query.Options.Get(optRelayInfo)
+	_, says := c.query.Options.Get(opt4.RelayInfo)
 	if !says && giaddr.IsUnspecified() {
 		return 0
 	}
@@ -63,7 +64,7 @@ func (c *chooser) heedRelayAgent() outcome.Outcome {
 	}
 	if says {
 		plain := *c.query
-		plain.Options = c.query.Options.without(optRelayInfo)
+		plain.Options = c.query.Options.without(opt4.RelayInfo)
 		c.query, c.Irregular = &plain, outcome.DistrustedRelayInfo
 	}
 	return 0
@@ -111,13 +112,13 @@ func toRelay(d *dhcp.Dest, q *Query, m *Message, in *dhcp.Ingress) {
 
 // relayOption returns a sub-option of option 82 and whether it was there.
 func (q *Query) relayOption(code uint8) ([]byte, bool) {
-	b, _ := q.Options.Get(optRelayInfo)
+	b, _ := q.Options.Get(opt4.RelayInfo)
 	return lease.RelayOption(b, code)
 }
 
 // relayBroken reports whether option 82 is truncated or has a sub-option with an invalid length.
 func (q *Query) relayBroken() bool {
-	b, _ := q.Options.Get(optRelayInfo)
+	b, _ := q.Options.Get(opt4.RelayInfo)
 	for len(b) >= 2 && len(b) >= 2+int(b[1]) {
 		if (b[0] == raiLinkSelection || b[0] == raiServerID) && b[1] != 4 || b[0] == raiFlags && b[1] == 0 {
 			return true

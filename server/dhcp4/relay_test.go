@@ -10,11 +10,12 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // circuit returns option 82 with a circuit ID and further sub-options.
 func circuit(name string, more ...byte) Option {
-	return Option{optRelayInfo, append(append([]byte{1, byte(len(name))}, name...), more...)}
+	return Option{opt4.RelayInfo, append(append([]byte{1, byte(len(name))}, name...), more...)}
 }
 
 // circuitClass puts clients into the class of their circuit, from the current or the stored option 82.
@@ -76,7 +77,7 @@ func TestDecide_RelayTrust_W_045(t *testing.T) {
 			if a.why != 0 {
 				return
 			}
-			if echo := a.msg.option(optRelayInfo) != nil; echo != c.echo {
+			if echo := a.msg.option(opt4.RelayInfo) != nil; echo != c.echo {
 				t.Errorf("option 82 returned: %v, want %v", echo, c.echo)
 			}
 			ignored := c.info && !c.echo
@@ -124,7 +125,7 @@ func TestDecide_IgnoredLinkSelection(t *testing.T) {
 
 // relayOctets returns option 82 as it is in the message.
 func (q *Query) relayOctets() []byte {
-	b, _ := q.Options.Get(optRelayInfo)
+	b, _ := q.Options.Get(opt4.RelayInfo)
 	return b
 }
 
@@ -158,15 +159,15 @@ func TestReply_W_046_RelayQuirks(t *testing.T) {
 			in.Src = netip.MustParseAddrPort("192.0.2.7:1067")
 			q := query(Discover, 1, circuit("x", raiLinkSelection, 4, 10, 69, 0, 0)).from("10.68.0.1", "")
 			offer := w.exchange(q, in)
-			request := query(Request, 1, circuit("x", raiLinkSelection, 4, 10, 69, 0, 0), with(optServerID, addrN1),
-				with(optRequestedAddress, offer.msg.YIAddr)).from("10.68.0.1", "")
-			denied := query(Request, 1, circuit("x"), with(optRequestedAddress, "10.67.0.9")).from("10.68.0.1", "")
+			request := query(Request, 1, circuit("x", raiLinkSelection, 4, 10, 69, 0, 0), with(opt4.ServerID, addrN1),
+				with(opt4.RequestedAddress, offer.msg.YIAddr)).from("10.68.0.1", "")
+			denied := query(Request, 1, circuit("x"), with(opt4.RequestedAddress, "10.67.0.9")).from("10.68.0.1", "")
 			for _, a := range []answer{offer, w.exchange(request, in), w.exchange(denied, in)} {
 				to := netip.AddrPortFrom(a.dest.Addr, a.dest.Port)
 				if a.why != 0 || a.dest.Kind != dhcp.DestRouted || to != netip.MustParseAddrPort(c.want) {
 					t.Errorf("%v goes to %v, want %s", a, to, c.want)
 				}
-				if echo := a.msg.option(optRelayInfo) != nil; echo != c.echo {
+				if echo := a.msg.option(opt4.RelayInfo) != nil; echo != c.echo {
 					t.Errorf("%v: option 82 returned: %v, want %v", a, echo, c.echo)
 				}
 				if a.msg.Type != NAK && a.msg.YIAddr.As4()[1] != c.pool {
@@ -193,12 +194,12 @@ func TestReply_V4_059_V4_112_SubOptionsOfCisco(t *testing.T) {
 		{"VSS-Control", [][]byte{{152, 0}}, 68, addrN1.String()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			q := query(Discover, 1, with(optRelayInfo, bytes.Join(c.rai, nil))).from("10.68.0.1", "")
+			q := query(Discover, 1, with(opt4.RelayInfo, bytes.Join(c.rai, nil))).from("10.68.0.1", "")
 			a := newWorld(t, testConfig()).exchange(q, relayed("10.68.0.1"))
 			if a.why != 0 || a.msg.YIAddr.As4()[1] != c.net || a.dest.Addr != relayG {
 				t.Errorf("got %v to %v, want an address of 10.%d.0.0/24, to the agent", a, a.dest.Addr, c.net)
 			}
-			wantOption(t, &a.msg, optServerID, ip(c.server).AsSlice())
+			wantOption(t, &a.msg, opt4.ServerID, ip(c.server).AsSlice())
 		})
 	}
 }
@@ -224,7 +225,7 @@ func TestDecide_V4_155_MovedRelay(t *testing.T) {
 	const addr = "10.68.0.120"
 	far := relayed("10.68.0.1")
 	select_ := func(o ...Option) *Query {
-		o = append(o, with(optServerID, addrN1), with(optRequestedAddress, addr))
+		o = append(o, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, addr))
 		return query(Request, 1, o...).from("10.68.0.1", "")
 	}
 	renew, byUnicast := query(Request, 1).from("", addr), heard(addr, addrN1.String())
@@ -234,7 +235,7 @@ func TestDecide_V4_155_MovedRelay(t *testing.T) {
 		if a.why != 0 || a.msg.Type != ACK || len(a.d.Classes) < 2 || a.d.Classes[1] != want {
 			t.Errorf("%s: got %v in classes %q, want an ACK in %q", when, a, a.d.Classes, want)
 		}
-		if a.msg.option(optRelayInfo) != nil {
+		if a.msg.option(opt4.RelayInfo) != nil {
 			t.Errorf("V4-057 %s: the stored information was sent", when)
 		}
 	}
@@ -268,8 +269,8 @@ func TestDecide_V4_155_W_045_Switch(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.self.Classes = circuitClass{}
 	const addr = "10.67.0.120"
-	bind := query(Request, 1, circuit("one"), with(optServerID, addrN1), with(optRequestedAddress, addr))
-	if a := w.exchange(bind, heard("", "")); a.verdict() != ack || a.msg.option(optRelayInfo) == nil {
+	bind := query(Request, 1, circuit("one"), with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, addr))
+	if a := w.exchange(bind, heard("", "")); a.verdict() != ack || a.msg.option(opt4.RelayInfo) == nil {
 		t.Fatalf("got %v, want an ACK with option 82", a)
 	}
 	for _, in := range []*dhcp.Ingress{heard(addr, addrN1.String()), heard(addr, "")} { // renewing, rebinding

@@ -9,6 +9,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // renewalScene is client 1 with 10.67.0.120 booked for two lease times of an hour.
@@ -26,7 +27,7 @@ func TestRenewal_InsideTheBookingWithoutTheLog(t *testing.T) {
 	if a.verdict() != ack || a.d.Proposal.Command != nil || a.result.AckedTime != 3600 {
 		t.Fatalf("got %v told %d, want an ACK of 3600 s from this node alone", a, a.result.AckedTime)
 	}
-	wantOption(t, &a.msg, optLeaseTime, seconds(3600))
+	wantOption(t, &a.msg, opt4.LeaseTime, seconds(3600))
 	w.advance(600) // 4800 s are left, less than one and a half lease times.
 	a = w.exchange(q, in)
 	if a.d.Proposal.Command != nil || a.d.Answer.Extend == nil || a.d.Answer.Extend.Addr != ip("10.67.0.120") ||
@@ -123,9 +124,9 @@ func TestRenewal_P13_NoDenialFromOwnKnowledge(t *testing.T) {
 	bound(9, "10.67.0.120")(w)
 	for _, q := range []*Query{
 		query(Request, 1).from("", "10.67.0.120"),
-		query(Request, 1, with(optRequestedAddress, "10.67.0.120")),
-		query(Request, 1, with(optRequestedAddress, "10.99.0.1")),
-		query(Request, 1, with(optRequestedAddress, "10.67.0.120"), with(optServerID, addrN1)),
+		query(Request, 1, with(opt4.RequestedAddress, "10.67.0.120")),
+		query(Request, 1, with(opt4.RequestedAddress, "10.99.0.1")),
+		query(Request, 1, with(opt4.RequestedAddress, "10.67.0.120"), with(opt4.ServerID, addrN1)),
 	} {
 		d := w.decide(q, heard("", ""))
 		if b, ok := d.Proposal.Command.(storage.Bind); !ok || b.Link != link67 {
@@ -147,15 +148,15 @@ func TestRenewal_P13_NoDenialFromOwnKnowledge(t *testing.T) {
 func TestRequest_HA_014_OptionsOfTheOffer(t *testing.T) {
 	w := newWorld(t, testConfig())
 	offer := w.exchange(query(Discover, 1), heard("", ""))
-	w.reconfigure(func(c *config.Config) { c.Options = []config.Option{option(optDNS, 9, 9, 9, 9)} })
-	sid := with(optServerID, addrN1)
-	a := w.exchange(query(Request, 1, sid, with(optRequestedAddress, offer.msg.YIAddr)), heard("", ""))
+	w.reconfigure(func(c *config.Config) { c.Options = []config.Option{option(opt4.DNSServers, 9, 9, 9, 9)} })
+	sid := with(opt4.ServerID, addrN1)
+	a := w.exchange(query(Request, 1, sid, with(opt4.RequestedAddress, offer.msg.YIAddr)), heard("", ""))
 	if a.verdict() != ack {
 		t.Fatalf("got %v, want an ACK", a)
 	}
-	wantOption(t, &a.msg, optDNS, []byte{10, 67, 0, 53}) // V4-067
-	other := w.exchange(query(Request, 2, sid, with(optRequestedAddress, "10.67.0.177")), heard("", ""))
-	wantOption(t, &other.msg, optDNS, []byte{9, 9, 9, 9})
+	wantOption(t, &a.msg, opt4.DNSServers, []byte{10, 67, 0, 53}) // V4-067
+	other := w.exchange(query(Request, 2, sid, with(opt4.RequestedAddress, "10.67.0.177")), heard("", ""))
+	wantOption(t, &other.msg, opt4.DNSServers, []byte{9, 9, 9, 9})
 }
 
 // A renewal with another name goes through the log, but not more often than every few seconds, and not without
@@ -163,12 +164,12 @@ func TestRequest_HA_014_OptionsOfTheOffer(t *testing.T) {
 func TestRenewal_RFC4702_4_ChangesTheName(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.DDNS.Domain = ptr("example.org") })
-	m, _ := dora(t, w, query(Discover, 1, with(optHostname, "first")), heard("", ""))
+	m, _ := dora(t, w, query(Discover, 1, with(opt4.Hostname, "first")), heard("", ""))
 	addr := m.YIAddr.String()
 	renew := func(sent, want string, logged bool) {
 		t.Helper()
-		a := w.exchange(query(Request, 1, with(optFQDN, "\x01\x00\x00"+sent)).from("", addr), heard(addr, "10.67.0.2"))
-		has, told := w.lease(addr).Hostname, string(a.msg.option(optFQDN))
+		a := w.exchange(query(Request, 1, with(opt4.FQDN, "\x01\x00\x00"+sent)).from("", addr), heard(addr, "10.67.0.2"))
+		has, told := w.lease(addr).Hostname, string(a.msg.option(opt4.FQDN))
 		if a.verdict() != ack || has != want || !strings.HasSuffix(told, want+".example.org") ||
 			logged != (a.d.Proposal.Command != nil) || logged && !a.d.Proposal.Fallback {
 			t.Errorf("sent %s: %v, named %q, told %q, proposal %+v; want %s, logged: %t", sent, a, has, told, a.d.Proposal, want, logged)

@@ -11,6 +11,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // The sizes of a reply (RFC 2131 §2, RFC 2132 §9.10): the size that every client accepts, and Ethernet's MTU.
@@ -166,9 +167,9 @@ func (d *Decision) nak(r storage.Result) Message {
 		m.Flags |= BroadcastFlag
 	}
 	m.Options = []ReplyOption{
-		{Code: optMessageType, Data: []byte{byte(NAK)}},
-		{Code: optServerID, Data: d.serverID.AsSlice()},
-		{Code: optMessage, Rank: 1, Data: []byte(denial(r.Refusal))},
+		{Code: opt4.MessageType, Data: []byte{byte(NAK)}},
+		{Code: opt4.ServerID, Data: d.serverID.AsSlice()},
+		{Code: opt4.Message, Rank: 1, Data: []byte(denial(r.Refusal))},
 	}
 	e := d.settings()
 	d.layOut(&m, e.Layout)
@@ -183,7 +184,7 @@ func (s *Sender) boot(m *Message, e *config.Effective) {
 		m.SIAddr = e.NextServer
 	}
 	m.SName, m.File = e.ServerName, e.BootFile
-	if file, ok := e.Option(optBootFile); ok && m.File == "" && s.query.boots() && len(file) < fileLen {
+	if file, ok := e.Option(opt4.BootFile); ok && m.File == "" && s.query.boots() && len(file) < fileLen {
 		m.File = string(file) // W-020: old boot ROMs do not read option 67.
 	}
 	m.SName = m.SName[:min(len(m.SName), snameLen-1)]
@@ -193,7 +194,7 @@ func (s *Sender) boot(m *Message, e *config.Effective) {
 // maxSize returns the largest datagram that the client accepts and that needs no fragmentation (V4-032,
 // V4-033).
 func (q *Query) maxSize(in *dhcp.Ingress) int {
-	b, _ := q.Options.Get(optMaxSize)
+	b, _ := q.Options.Get(opt4.MaxSize)
 	if len(b) != 2 {
 		return sizeMin
 	}
@@ -210,7 +211,7 @@ func (s *Sender) layOut(m *Message, l config.EffectiveLayout) {
 	m.NoOverload = m.NoOverload || !l.OptionOverload
 	m.MaxSize = min(m.MaxSize, int(l.MaxReplySize))
 	m.MinSize = int(l.MinReplySize)
-	if b, _ := s.query.Options.Get(optMaxSize); len(b) == 2 {
+	if b, _ := s.query.Options.Get(opt4.MaxSize); len(b) == 2 {
 		m.MinSize = min(m.MinSize, m.MaxSize)
 	}
 	if mtu := s.ingress.MTU; mtu > 0 {
@@ -224,6 +225,6 @@ func (q *Query) boots() bool { return q.vendor("PXEClient") || q.vendor("HTTPCli
 
 // vendor reports whether the client's vendor class begins with prefix.
 func (q *Query) vendor(prefix string) bool {
-	b, _ := q.Options.Get(optVendorClass)
+	b, _ := q.Options.Get(opt4.VendorClass)
 	return bytes.HasPrefix(b, []byte(prefix))
 }

@@ -11,6 +11,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // dora returns the OFFER and the ACK that follow from the DISCOVER q.
@@ -23,12 +24,12 @@ func dora(t *testing.T, w *world, q *Query, in *dhcp.Ingress) (offer, ack Messag
 	r := *q
 	r.Type, r.Options = Request, Options{}
 	for _, opt := range q.Options.All() {
-		if opt.Code != optRequestedAddress {
+		if opt.Code != opt4.RequestedAddress {
 			r.Options.Append(opt.Code, opt.Data)
 		}
 	}
-	r.Options.Append(optRequestedAddress, o.msg.YIAddr.AsSlice())
-	r.Options.Append(optServerID, o.msg.option(optServerID))
+	r.Options.Append(opt4.RequestedAddress, o.msg.YIAddr.AsSlice())
+	r.Options.Append(opt4.ServerID, o.msg.option(opt4.ServerID))
 	a := w.exchange(&r, in)
 	if a.msg.Type != ACK {
 		t.Fatalf("got %v, want an ACK", a)
@@ -39,7 +40,7 @@ func dora(t *testing.T, w *world, q *Query, in *dhcp.Ingress) (offer, ack Messag
 // denied returns the NAK that client 1 gets for an address outside all subnets.
 func denied(t *testing.T, w *world, in *dhcp.Ingress, change func(*Query), o ...Option) Message {
 	t.Helper()
-	q := query(Request, 1, append([]Option{with(optServerID, addrN1), with(optRequestedAddress, "10.99.0.9")},
+	q := query(Request, 1, append([]Option{with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, "10.99.0.9")},
 		o...)...)
 	if change != nil {
 		change(q)
@@ -95,7 +96,7 @@ func TestReply_Table3_FixedFields(t *testing.T) {
 	}
 	for name, m := range map[string]Message{"OFFER": offer, "ACK": ackMsg, "NAK": nakMsg,
 		"INFORM-ACK": inform} {
-		if got := m.option(optServerID); !bytes.Equal(got, addrN1.AsSlice()) {
+		if got := m.option(opt4.ServerID); !bytes.Equal(got, addrN1.AsSlice()) {
 			t.Errorf("V4-050 %s: server identifier %v, want %v", name, got, addrN1)
 		}
 	}
@@ -114,12 +115,12 @@ func TestReply_V4_049_NamesOfServerAndFile(t *testing.T) {
 	w.reconfigure(func(c *config.Config) {
 		c.ServerName, c.BootFile, c.NextServer = "boot.example.org", long, ip("10.67.0.9")
 	})
-	m, _ := dora(t, w, query(Discover, 1, with(optParameterList, []byte{66})), heard("", ""))
+	m, _ := dora(t, w, query(Discover, 1, with(opt4.ParameterList, []byte{66})), heard("", ""))
 	if m.SName != "boot.example.org" || m.File != long[:127] {
 		t.Errorf("sname %q file %q, want the names, cut to their fields", m.SName, m.File)
 	}
-	wantOption(t, &m, optTFTPServer, []byte("boot.example.org"))
-	wantOption(t, &m, optBootFile, []byte(long))
+	wantOption(t, &m, opt4.TFTPServer, []byte("boot.example.org"))
+	wantOption(t, &m, opt4.BootFile, []byte(long))
 	n := denied(t, w, heard("", ""), nil)
 	if n.SName != "" || n.File != "" {
 		t.Errorf("NAK: sname %q file %q, want none", n.SName, n.File)
@@ -128,29 +129,29 @@ func TestReply_V4_049_NamesOfServerAndFile(t *testing.T) {
 
 func TestReply_W_020_BootROMs(t *testing.T) {
 	cfg := testConfig()
-	cfg.Options = append(cfg.Options, option(optBootFile, []byte("pxe.0")...))
+	cfg.Options = append(cfg.Options, option(opt4.BootFile, []byte("pxe.0")...))
 	w := newWorld(t, cfg)
-	pxe := query(Discover, 1, with(optVendorClass, "PXEClient:Arch:00000"),
-		with(optMachineID, []byte{0, 1, 2}))
+	pxe := query(Discover, 1, with(opt4.VendorClass, "PXEClient:Arch:00000"),
+		with(opt4.MachineID, []byte{0, 1, 2}))
 	m, _ := dora(t, w, pxe, heard("", ""))
 	if m.File != "pxe.0" || !m.NoOverload {
 		t.Errorf("V4-036 file %q, overload forbidden %v", m.File, m.NoOverload)
 	}
-	wantOption(t, &m, optMachineID, []byte{0, 1, 2})
-	wantOption(t, &m, optVendorClass, nil) // W-021
-	http, _ := dora(t, w, query(Discover, 2, with(optVendorClass, "HTTPClient:Arch:00016")), heard("", ""))
-	wantOption(t, &http, optVendorClass, nil) // W-022: the file is no URL.
-	other, _ := dora(t, w, query(Discover, 3, with(optVendorClass, "android-dhcp-14")), heard("", ""))
-	if other.NoOverload || other.option(optVendorClass) != nil {
+	wantOption(t, &m, opt4.MachineID, []byte{0, 1, 2})
+	wantOption(t, &m, opt4.VendorClass, nil) // W-021
+	http, _ := dora(t, w, query(Discover, 2, with(opt4.VendorClass, "HTTPClient:Arch:00016")), heard("", ""))
+	wantOption(t, &http, opt4.VendorClass, nil) // W-022: the file is no URL.
+	other, _ := dora(t, w, query(Discover, 3, with(opt4.VendorClass, "android-dhcp-14")), heard("", ""))
+	if other.NoOverload || other.option(opt4.VendorClass) != nil {
 		t.Errorf("client that does not boot: overload forbidden %v, options %v", other.NoOverload,
 			other.codes())
 	}
 }
 
 func TestReply_OptionOrder(t *testing.T) {
-	cid := with(optClientID, []byte{1, 2, 3})
-	rai := with(optRelayInfo, []byte{1, 2, 0xaa, 0xbb})
-	prl := func(codes ...byte) Option { return with(optParameterList, codes) }
+	cid := with(opt4.ClientID, []byte{1, 2, 3})
+	rai := with(opt4.RelayInfo, []byte{1, 2, 0xaa, 0xbb})
+	prl := func(codes ...byte) Option { return with(opt4.ParameterList, codes) }
 	head := []byte{53, 54, 51, 58, 59}
 	for _, c := range []struct {
 		name string
@@ -183,17 +184,17 @@ func TestReply_OptionOrder(t *testing.T) {
 
 func TestReply_OptionValues(t *testing.T) {
 	w := newWorld(t, testConfig())
-	m, _ := dora(t, w, query(Discover, 0x51, with(optParameterList, []byte{1, 3, 12, 28})), heard("", ""))
-	wantOption(t, &m, optSubnetMask, []byte{255, 255, 255, 0})
-	wantOption(t, &m, optRouter, routerB.AsSlice())
-	wantOption(t, &m, optBroadcast, []byte{10, 67, 0, 255})
-	wantOption(t, &m, optHostname, []byte("printer"))
+	m, _ := dora(t, w, query(Discover, 0x51, with(opt4.ParameterList, []byte{1, 3, 12, 28})), heard("", ""))
+	wantOption(t, &m, opt4.SubnetMask, []byte{255, 255, 255, 0})
+	wantOption(t, &m, opt4.Routers, routerB.AsSlice())
+	wantOption(t, &m, opt4.Broadcast, []byte{10, 67, 0, 255})
+	wantOption(t, &m, opt4.Hostname, []byte("printer"))
 }
 
 func TestReply_V4_063_AlwaysAndNever(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.AlwaysSend, c.NeverSend = []uint8{15}, []uint8{6} })
-	m, _ := dora(t, w, query(Discover, 1, with(optParameterList, []byte{1, 6})), heard("", ""))
+	m, _ := dora(t, w, query(Discover, 1, with(opt4.ParameterList, []byte{1, 6})), heard("", ""))
 	if want := []byte{53, 54, 51, 58, 59, 1, 15}; !bytes.Equal(m.codes(), want) {
 		t.Errorf("options %v, want %v", m.codes(), want)
 	}
@@ -204,19 +205,19 @@ func TestReply_V4_066_ClasslessRoutesForOldWindows(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) {
 		c.Options = append(c.Options,
-			option(optClasslessRoutes, routes...))
+			option(opt4.Routes, routes...))
 	})
-	m, _ := dora(t, w, query(Discover, 1, with(optParameterList, []byte{3, 121, 249})), heard("", ""))
-	wantOption(t, &m, optClasslessRoutes, routes)
-	wantOption(t, &m, optMSRoutes, routes)
-	wantOption(t, &m, optRouter, routerB.AsSlice())
+	m, _ := dora(t, w, query(Discover, 1, with(opt4.ParameterList, []byte{3, 121, 249})), heard("", ""))
+	wantOption(t, &m, opt4.Routes, routes)
+	wantOption(t, &m, opt4.MSRoutes, routes)
+	wantOption(t, &m, opt4.Routers, routerB.AsSlice())
 }
 
 func TestReply_V4_037_Ranks(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.AlwaysSend = []uint8{15} })
-	cid := with(optClientID, []byte{1, 2, 3})
-	m, _ := dora(t, w, query(Discover, 1, with(optParameterList, []byte{3, 6}), cid), heard("", ""))
+	cid := with(opt4.ClientID, []byte{1, 2, 3})
+	m, _ := dora(t, w, query(Discover, 1, with(opt4.ParameterList, []byte{3, 6}), cid), heard("", ""))
 	rank := map[uint8]uint16{}
 	for _, o := range m.Options {
 		rank[o.Code] = o.Rank
@@ -238,10 +239,10 @@ func TestReply_MaxSize(t *testing.T) {
 		want int
 	}{
 		{"V4-032 no option 57", nil, 576},
-		{"V4-033 as asked", []Option{with(optMaxSize, []byte{4, 0})}, 1024},
-		{"V4-033 at least 576", []Option{with(optMaxSize, []byte{1, 0})}, 576},
-		{"V4-033 at most 1500", []Option{with(optMaxSize, []byte{255, 255})}, 1500},
-		{"V4-016 of one octet", []Option{with(optMaxSize, []byte{4})}, 576},
+		{"V4-033 as asked", []Option{with(opt4.MaxSize, []byte{4, 0})}, 1024},
+		{"V4-033 at least 576", []Option{with(opt4.MaxSize, []byte{1, 0})}, 576},
+		{"V4-033 at most 1500", []Option{with(opt4.MaxSize, []byte{255, 255})}, 1500},
+		{"V4-016 of one octet", []Option{with(opt4.MaxSize, []byte{4})}, 576},
 	} {
 		if got := query(Discover, 1, c.o...).maxSize(heard("", "")); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
@@ -253,8 +254,8 @@ func TestReply_V4_053_NAKSaysLittle(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.AlwaysSend = []uint8{15} })
 	m := denied(t, w, relayed("10.68.0.1"), func(q *Query) { q.from("10.68.0.1", "") },
-		with(optParameterList, []byte{1, 3, 6, 51}), with(optClientID, []byte{1, 2, 3}),
-		with(optRelayInfo, []byte{1, 1, 7}))
+		with(opt4.ParameterList, []byte{1, 3, 6, 51}), with(opt4.ClientID, []byte{1, 2, 3}),
+		with(opt4.RelayInfo, []byte{1, 1, 7}))
 	if want := []byte{53, 54, 56, 61, 82}; !bytes.Equal(m.codes(), want) { // V4-051 too: no 51, 58, 59.
 		t.Errorf("options %v, want %v", m.codes(), want)
 	}
@@ -263,18 +264,18 @@ func TestReply_V4_053_NAKSaysLittle(t *testing.T) {
 func TestReply_V4_054_ClientIdentifier(t *testing.T) {
 	cid := []byte{0, 1, 2, 3}
 	w := newWorld(t, testConfig())
-	offer, ackMsg := dora(t, w, query(Discover, 1, with(optClientID, cid)), heard("", ""))
-	nakMsg := denied(t, w, heard("", ""), nil, with(optClientID, cid))
+	offer, ackMsg := dora(t, w, query(Discover, 1, with(opt4.ClientID, cid)), heard("", ""))
+	nakMsg := denied(t, w, heard("", ""), nil, with(opt4.ClientID, cid))
 	for _, m := range []Message{offer, ackMsg, nakMsg} {
-		wantOption(t, &m, optClientID, cid)
+		wantOption(t, &m, opt4.ClientID, cid)
 	}
 	offer, _ = dora(t, w, query(Discover, 2), heard("", ""))
-	wantOption(t, &offer, optClientID, nil)
+	wantOption(t, &offer, opt4.ClientID, nil)
 	w.reconfigure(func(c *config.Config) { c.EchoClientID = ptr(false) })
-	offer, ackMsg = dora(t, w, query(Discover, 3, with(optClientID, cid)), heard("", ""))
-	nakMsg = denied(t, w, heard("", ""), nil, with(optClientID, cid))
+	offer, ackMsg = dora(t, w, query(Discover, 3, with(opt4.ClientID, cid)), heard("", ""))
+	nakMsg = denied(t, w, heard("", ""), nil, with(opt4.ClientID, cid))
 	for _, m := range []Message{offer, ackMsg, nakMsg} {
-		wantOption(t, &m, optClientID, nil)
+		wantOption(t, &m, opt4.ClientID, nil)
 	}
 }
 
@@ -296,9 +297,9 @@ func TestReply_RelayAgentInformation(t *testing.T) {
 				in = relayed(c.giaddr)
 			}
 			m, _ := dora(t, newWorld(t, testConfig()), query(Discover, 1,
-				with(optRelayInfo, c.rai)).from(c.giaddr, ""), in)
-			wantOption(t, &m, optRelayInfo, c.want)
-			if last := m.codes()[len(m.Options)-1]; c.want != nil && last != optRelayInfo {
+				with(opt4.RelayInfo, c.rai)).from(c.giaddr, ""), in)
+			wantOption(t, &m, opt4.RelayInfo, c.want)
+			if last := m.codes()[len(m.Options)-1]; c.want != nil && last != opt4.RelayInfo {
 				t.Errorf("last option is %d, want 82", last)
 			}
 		})
@@ -307,32 +308,32 @@ func TestReply_RelayAgentInformation(t *testing.T) {
 
 func TestReply_V4_057_StoredAgentInformationIsNotSent(t *testing.T) {
 	w := newWorld(t, testConfig())
-	m, _ := dora(t, w, query(Discover, 1, with(optRelayInfo, []byte{1, 1, 7})).from("10.68.0.1", ""),
+	m, _ := dora(t, w, query(Discover, 1, with(opt4.RelayInfo, []byte{1, 1, 7})).from("10.68.0.1", ""),
 		relayed("10.68.0.1"))
 	a := w.exchange(query(Request, 1).from("", m.YIAddr.String()), heard(m.YIAddr.String(), "10.67.0.2"))
 	if a.verdict() != ack {
 		t.Fatalf("got %v, want an ACK", a)
 	}
-	wantOption(t, &a.msg, optRelayInfo, nil)
+	wantOption(t, &a.msg, opt4.RelayInfo, nil)
 }
 
 func TestReply_V4_058_SubnetSelectionIsRepeated(t *testing.T) {
-	sel := with(optSubnetSelection, "10.71.0.0")
+	sel := with(opt4.SubnetSelection, "10.71.0.0")
 	m, _ := dora(t, newWorld(t, testConfig()), query(Discover, 1, sel), heard("", ""))
-	wantOption(t, &m, optSubnetSelection, sel.Data)
-	link := with(optRelayInfo, []byte{raiLinkSelection, 4, 10, 68, 0, 0})
+	wantOption(t, &m, opt4.SubnetSelection, sel.Data)
+	link := with(opt4.RelayInfo, []byte{raiLinkSelection, 4, 10, 68, 0, 0})
 	m, _ = dora(t, newWorld(t, testConfig()), query(Discover, 1, sel, link).from("10.68.0.1", ""),
 		relayed("10.68.0.1"))
-	wantOption(t, &m, optSubnetSelection, sel.Data) // Although the relay agent's link selection was used.
+	wantOption(t, &m, opt4.SubnetSelection, sel.Data) // Although the relay agent's link selection was used.
 }
 
 // An option that a client requests a thousand times is looked up once.
 func TestReply_V4_060_AskedForAThousandTimes(t *testing.T) {
 	cost := func(times int) float64 {
 		w := newWorld(t, testConfig())
-		d := w.decide(query(Discover, 1, with(optParameterList, bytes.Repeat([]byte{optBroadcast}, times))), heard("", ""))
+		d := w.decide(query(Discover, 1, with(opt4.ParameterList, bytes.Repeat([]byte{opt4.Broadcast}, times))), heard("", ""))
 		return testing.AllocsPerRun(10, func() {
-			if m, why := Reply(&d, d.Answer.Result, &Scratch{}); why != 0 || m.option(optBroadcast) == nil {
+			if m, why := Reply(&d, d.Answer.Result, &Scratch{}); why != 0 || m.option(opt4.Broadcast) == nil {
 				t.Fatalf("no OFFER with option 28: %d", why)
 			}
 		})
@@ -343,17 +344,17 @@ func TestReply_V4_060_AskedForAThousandTimes(t *testing.T) {
 }
 
 func TestReply_V4_059_ServerIdentifierOfTheRelay(t *testing.T) {
-	rai := with(optRelayInfo, []byte{raiServerID, 4, 10, 68, 0, 1})
+	rai := with(opt4.RelayInfo, []byte{raiServerID, 4, 10, 68, 0, 1})
 	offer, ackMsg := dora(t, newWorld(t, testConfig()), query(Discover, 1, rai).from("10.68.0.1", ""),
 		relayed("10.68.0.1"))
 	for _, m := range []Message{offer, ackMsg} {
-		wantOption(t, &m, optServerID, relayG.AsSlice())
+		wantOption(t, &m, opt4.ServerID, relayG.AsSlice())
 	}
 }
 
 func TestReply_HA_001_ServerIdentifier(t *testing.T) {
 	service := func(c *config.Config) { c.Subnets[0].ServiceAddress = ip("10.67.0.67") }
-	take := with(optRequestedAddress, "10.67.0.120")
+	take := with(opt4.RequestedAddress, "10.67.0.120")
 	for _, c := range []struct {
 		name   string
 		change func(*config.Config)
@@ -369,15 +370,15 @@ func TestReply_HA_001_ServerIdentifier(t *testing.T) {
 		},
 		{
 			"ACK repeats the member that the client chose",
-			nil, query(Request, 1, with(optServerID, addrN2), take), heard("", ""), "10.67.0.3",
+			nil, query(Request, 1, with(opt4.ServerID, addrN2), take), heard("", ""), "10.67.0.3",
 		},
 		{
 			"ACK repeats the service address",
-			service, query(Request, 1, with(optServerID, "10.67.0.67"), take), heard("", ""), "10.67.0.67",
+			service, query(Request, 1, with(opt4.ServerID, "10.67.0.67"), take), heard("", ""), "10.67.0.67",
 		},
 		{
 			"NAK repeats it too",
-			nil, query(Request, 1, with(optServerID, addrN2), with(optRequestedAddress, "10.99.0.9")),
+			nil, query(Request, 1, with(opt4.ServerID, addrN2), with(opt4.RequestedAddress, "10.99.0.9")),
 			heard("", ""), "10.67.0.3",
 		},
 		{
@@ -391,7 +392,7 @@ func TestReply_HA_001_ServerIdentifier(t *testing.T) {
 				w.reconfigure(c.change)
 			}
 			a := w.exchange(c.q, c.in)
-			if got := a.msg.option(optServerID); !slices.Equal(got, ip(c.want).AsSlice()) ||
+			if got := a.msg.option(opt4.ServerID); !slices.Equal(got, ip(c.want).AsSlice()) ||
 				a.msg.ServerID != ip(c.want) {
 				t.Errorf("%v: server identifier %v, want %s", a, got, c.want)
 			}
@@ -405,7 +406,7 @@ func TestReply_LeaseTimes(t *testing.T) {
 			Max: ptr(lease.Seconds(86400))}
 	}
 	endless := func(c *config.Config) { bounds(c); c.Lease.Max = ptr(lease.Infinite) }
-	ask := func(n int) []Option { return []Option{with(optLeaseTime, n)} }
+	ask := func(n int) []Option { return []Option{with(opt4.LeaseTime, n)} }
 	for _, c := range []struct {
 		name   string
 		change func(*config.Config)
@@ -419,16 +420,16 @@ func TestReply_LeaseTimes(t *testing.T) {
 		{"V4-073 zero is absent", bounds, ask(0), 7200},
 		{"V4-074 infinity where there is none", bounds, ask(0xffffffff), 86400},
 		{"V4-074 V4-075 infinity", endless, ask(0xffffffff), lease.Infinite},
-		{"V4-016 lease time of two octets", bounds, []Option{with(optLeaseTime, []byte{1, 0})}, 7200},
+		{"V4-016 lease time of two octets", bounds, []Option{with(opt4.LeaseTime, []byte{1, 0})}, 7200},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())
 			w.reconfigure(c.change)
 			offer, ackMsg := dora(t, w, query(Discover, 1, c.o...), heard("", ""))
 			for _, m := range []Message{offer, ackMsg} {
-				wantOption(t, &m, optLeaseTime, seconds(c.want))
-				if endless := c.want == lease.Infinite; endless != (m.option(optT1) == nil) {
-					t.Errorf("%s: T1 %x with a lease time of %d", kinds[m.Type], m.option(optT1), c.want)
+				wantOption(t, &m, opt4.LeaseTime, seconds(c.want))
+				if endless := c.want == lease.Infinite; endless != (m.option(opt4.T1) == nil) {
+					t.Errorf("%s: T1 %x with a lease time of %d", kinds[m.Type], m.option(opt4.T1), c.want)
 				}
 			}
 			l, _ := w.view().Lease(ackMsg.YIAddr)
@@ -444,12 +445,12 @@ func TestReply_V4_071_OfferOfABindingHasTheFullTime(t *testing.T) {
 	bound(1, "10.67.0.120")(w)
 	w.advance(3000)
 	a := w.exchange(query(Discover, 1), heard("", ""))
-	wantOption(t, &a.msg, optLeaseTime, seconds(3600))
+	wantOption(t, &a.msg, opt4.LeaseTime, seconds(3600))
 }
 
 func TestReply_ConfigChangedMeanwhile(t *testing.T) {
 	w := newWorld(t, testConfig())
-	d := w.decide(query(Request, 1, with(optServerID, addrN1), with(optRequestedAddress, "10.67.0.120")),
+	d := w.decide(query(Request, 1, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, "10.67.0.120")),
 		heard("", ""))
 	if m, why := Reply(&d, storage.Result{Lease: lease.Lease{Addr: ip("10.99.0.1")},
 		AckedTime: 3600}, &Scratch{}); why != outcome.Reconfigured {
@@ -459,16 +460,16 @@ func TestReply_ConfigChangedMeanwhile(t *testing.T) {
 
 func TestInform_V4_193_RelayOffEverySubnet(t *testing.T) {
 	for _, o := range []Option{
-		with(optSubnetSelection, "10.71.0.0"),
-		with(optRelayInfo, []byte{raiLinkSelection, 4, 10, 71, 0, 0}),
+		with(opt4.SubnetSelection, "10.71.0.0"),
+		with(opt4.RelayInfo, []byte{raiLinkSelection, 4, 10, 71, 0, 0}),
 	} {
 		w := newWorld(t, testConfig())
-		q := query(Inform, 1, o, with(optParameterList, []byte{optSubnetMask, optDNS})).from("10.99.0.1", "")
+		q := query(Inform, 1, o, with(opt4.ParameterList, []byte{opt4.SubnetMask, opt4.DNSServers})).from("10.99.0.1", "")
 		a := w.exchange(q, relayed("10.99.0.1"))
 		if a.why != 0 || a.msg.Type != ACK || a.msg.YIAddr != zero || a.msg.GIAddr != q.GIAddr {
 			t.Errorf("option %d: got %v, want an ACK by way of the relay", o.Code, a)
 		}
-		wantOption(t, &a.msg, optSubnetMask, []byte{255, 255, 255, 0})
-		wantOption(t, &a.msg, optDNS, []byte{10, 67, 0, 53})
+		wantOption(t, &a.msg, opt4.SubnetMask, []byte{255, 255, 255, 0})
+		wantOption(t, &a.msg, opt4.DNSServers, []byte{10, 67, 0, 53})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // request handles a REQUEST according to the client's state (RFC 2131 §4.3.2). Only the log grants or denies
@@ -44,7 +45,7 @@ func (c *chooser) request() Decision {
 	if denied && (!c.Config.Config.NakDenied || mode != storage.InitReboot && mode != storage.Rebinding) {
 		return noAnswer(outcome.Filtered)
 	}
-	if !a.IsValid() && c.query.asksFor(optV6OnlyPreferred) && c.ipv6Only(c.settingsFor(a)) {
+	if !a.IsValid() && c.query.asksFor(opt4.V6OnlyPreferred) && c.ipv6Only(c.settingsFor(a)) {
 		return noAnswer(outcome.NothingAsked) // V4-105: the client accepts an OFFER without an address.
 	}
 	if o := c.identify(); o != 0 {
@@ -193,7 +194,7 @@ func (c *chooser) linkless() Decision {
 // A client that sends a unicast with its ciaddr is renewing, even if it includes a server identifier
 // (V4-152), because the address may belong to a different link than the ingress.
 func (q *Query) state(in *dhcp.Ingress) (storage.Mode, netip.Addr) {
-	asked, asks := q.addr(optRequestedAddress)
+	asked, asks := q.addr(opt4.RequestedAddress)
 	asks = asks && !asked.IsUnspecified()
 	has := !q.CIAddr.IsUnspecified()
 	_, selects := q.ServerID()

@@ -9,6 +9,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // verdict is the answer that a client gets.
@@ -72,35 +73,35 @@ func runRequests(t *testing.T, cases []requestCase) {
 }
 
 func TestRequest_RFC2131_4_3_2_Selecting(t *testing.T) {
-	sid, own := with(optServerID, addrN1), with(optRequestedAddress, "10.67.0.120")
+	sid, own := with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, "10.67.0.120")
 	req := func(i byte, o ...Option) *Query { return query(Request, i, o...) }
 	bc := heard("", "")
 	runRequests(t, []requestCase{
 		{"V4-120 what was offered", func(w *world) { w.exchange(query(Discover, 1, own), bc) },
 			req(1, sid, own), bc, ack, "10.67.0.120"},
-		{"V4-126 another member's identifier", nil, req(1, with(optServerID, addrN2), own), bc, ack,
+		{"V4-126 another member's identifier", nil, req(1, with(opt4.ServerID, addrN2), own), bc, ack,
 			"10.67.0.120"},
 		{"V4-126 what we have on the loopback, as all nodes do", nil,
-			req(1, with(optServerID, "10.66.0.67"), own), onLoopback("10.66.0.67"), ack, "10.67.0.120"},
-		{"V4-126 what the relay says we are", nil, req(1, with(optServerID, "10.68.0.1"),
-			with(optRequestedAddress, "10.68.0.120"), with(optRelayInfo,
+			req(1, with(opt4.ServerID, "10.66.0.67"), own), onLoopback("10.66.0.67"), ack, "10.67.0.120"},
+		{"V4-126 what the relay says we are", nil, req(1, with(opt4.ServerID, "10.68.0.1"),
+			with(opt4.RequestedAddress, "10.68.0.120"), with(opt4.RelayInfo,
 				[]byte{raiServerID, 4, 10, 68, 0, 1})).
 			from("10.68.0.1", ""), relayed("10.68.0.1"), ack, "10.68.0.120"},
 		{"HA-001 a former member's identifier", func(w *world) { w.must(storage.RemoveNode{ID: n2}) },
-			req(1, with(optServerID, addrN2), own), bc, ack, "10.67.0.120"},
+			req(1, with(opt4.ServerID, addrN2), own), bc, ack, "10.67.0.120"},
 		{"HA-001 what a member had before it moved", func(w *world) {
 			w.must(storage.PutNode{Node: storage.Node{ID: n2, Name: "n2", Addresses: []netip.Addr{ip("10.67.0.9")}, Level: storage.Level}})
-		}, req(1, with(optServerID, addrN2), own), bc, ack, "10.67.0.120"},
+		}, req(1, with(opt4.ServerID, addrN2), own), bc, ack, "10.67.0.120"},
 		{"HA-001 a service address of before", func(w *world) {
 			w.reconfigure(func(c *config.Config) { c.Subnets[0].ServiceAddress = ip("10.67.0.67") })
 			w.reconfigure(func(*config.Config) {})
-		}, req(1, with(optServerID, "10.67.0.67"), own), bc, ack, "10.67.0.120"},
-		{"V4-122 another server", nil, req(1, with(optServerID, "10.67.0.9"), own), bc, silent, ""},
+		}, req(1, with(opt4.ServerID, "10.67.0.67"), own), bc, ack, "10.67.0.120"},
+		{"V4-122 another server", nil, req(1, with(opt4.ServerID, "10.67.0.9"), own), bc, silent, ""},
 		{"V4-123 taken", bound(9, "10.67.0.120"), req(1, sid, own), bc, nak, ""},
-		{"V4-123 off the link", nil, req(1, sid, with(optRequestedAddress, "10.99.0.9")), bc, nak, ""},
-		{"V4-123 reserved to another", nil, req(1, sid, with(optRequestedAddress, "10.67.0.50")), bc, nak,
+		{"V4-123 off the link", nil, req(1, sid, with(opt4.RequestedAddress, "10.99.0.9")), bc, nak, ""},
+		{"V4-123 reserved to another", nil, req(1, sid, with(opt4.RequestedAddress, "10.67.0.50")), bc, nak,
 			""},
-		{"V4-123 in no pool", nil, req(1, sid, with(optRequestedAddress, "10.67.0.20")), bc, nak, ""},
+		{"V4-123 in no pool", nil, req(1, sid, with(opt4.RequestedAddress, "10.67.0.20")), bc, nak, ""},
 		{"V4-123 declined", func(w *world) {
 			bound(9, "10.67.0.120")(w)
 			k, _ := query(Decline, 9).ClientKey()
@@ -114,7 +115,7 @@ func TestRequest_RFC2131_4_3_2_Selecting(t *testing.T) {
 		{"V4-128 no offer remembered", nil, req(1, sid, own), bc, ack, "10.67.0.120"},
 		{"V4-129 another address than was offered", func(w *world) { w.exchange(query(Discover, 1), bc) },
 			req(1, sid, own), bc, ack, "10.67.0.120"},
-		{"reserved address", nil, req(0x51, sid, with(optRequestedAddress, "10.67.0.50")), bc, ack,
+		{"reserved address", nil, req(0x51, sid, with(opt4.RequestedAddress, "10.67.0.50")), bc, ack,
 			"10.67.0.50"},
 		{"V4-110 unknown link", nil, req(1, sid, own).from("10.99.0.1", ""), relayed("10.99.0.1"), silent,
 			""},
@@ -122,7 +123,7 @@ func TestRequest_RFC2131_4_3_2_Selecting(t *testing.T) {
 }
 
 func TestRequest_V4_124_NoAddressNamedAndNoneHeld(t *testing.T) {
-	a := newWorld(t, testConfig()).exchange(query(Request, 1, with(optServerID, addrN1)), heard("", ""))
+	a := newWorld(t, testConfig()).exchange(query(Request, 1, with(opt4.ServerID, addrN1)), heard("", ""))
 	if a.verdict() != ack || !pool67().Contains(a.msg.YIAddr) {
 		t.Errorf("got %v, want an ACK of a free address", a)
 	}
@@ -130,7 +131,7 @@ func TestRequest_V4_124_NoAddressNamedAndNoneHeld(t *testing.T) {
 
 func TestRequest_V4_121_GrantedByTheLogAlone(t *testing.T) {
 	w := newWorld(t, testConfig())
-	q := query(Request, 1, with(optServerID, addrN1), with(optRequestedAddress, "10.67.0.120"))
+	q := query(Request, 1, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, "10.67.0.120"))
 	d := w.decide(q, heard("", ""))
 	if _, ok := d.Proposal.Command.(storage.Bind); !ok || d.Proposal.Fallback {
 		t.Errorf("decision %+v: want a Bind that nothing replaces", d)
@@ -143,7 +144,7 @@ func TestRequest_V4_121_GrantedByTheLogAlone(t *testing.T) {
 func TestRequest_V4_122_DropsTheOffer(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.exchange(query(Discover, 1), heard("", ""))
-	d := w.decide(query(Request, 1, with(optServerID, "10.67.0.9"), with(optRequestedAddress, "10.67.0.8")),
+	d := w.decide(query(Request, 1, with(opt4.ServerID, "10.67.0.9"), with(opt4.RequestedAddress, "10.67.0.8")),
 		heard("", ""))
 	if d.Silence != outcome.OtherServer || !d.Drop || d.Path.Link != link67 || d.Key == "" {
 		t.Errorf("decision %+v: want silence that drops the offer", d)
@@ -152,7 +153,7 @@ func TestRequest_V4_122_DropsTheOffer(t *testing.T) {
 
 func TestRequest_V4_127_TwiceIsOneBinding(t *testing.T) {
 	w := newWorld(t, testConfig())
-	q := query(Request, 1, with(optServerID, addrN1), with(optRequestedAddress, "10.67.0.120"))
+	q := query(Request, 1, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, "10.67.0.120"))
 	first, second := w.exchange(q, heard("", "")), w.exchange(q, heard("", ""))
 	if first.verdict() != ack || second.verdict() != ack || second.msg.YIAddr != first.msg.YIAddr {
 		t.Errorf("first %v, then %v", first, second)
@@ -165,7 +166,7 @@ func TestRequest_V4_127_TwiceIsOneBinding(t *testing.T) {
 
 func TestRequest_V4_131_OtherOffersAreDropped(t *testing.T) {
 	w := newWorld(t, testConfig())
-	d := w.decide(query(Request, 1, with(optServerID, addrN1), with(optRequestedAddress, "10.67.0.120")),
+	d := w.decide(query(Request, 1, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, "10.67.0.120")),
 		heard("", ""))
 	if !d.Drop {
 		t.Error("the client's offers on the link outlive its choice")
@@ -176,14 +177,14 @@ func TestRequest_V4_131_OtherOffersAreDropped(t *testing.T) {
 	if l := w.lease("10.67.0.120"); l.StatusAt(w.now) != lease.Bound {
 		t.Errorf("the first lease is %v, want bound: none is freed early", l.StatusAt(w.now))
 	}
-	q := query(Request, 1, with(optServerID, addrN1), with(optRequestedAddress, "10.67.0.123"))
+	q := query(Request, 1, with(opt4.ServerID, addrN1), with(opt4.RequestedAddress, "10.67.0.123"))
 	if a := w.exchange(q, heard("", "")); a.verdict() != nak || a.result.Refusal != storage.TooMany {
 		t.Errorf("fourth address: got %v, want a NAK", a)
 	}
 }
 
 func TestRequest_RFC2131_4_3_2_InitReboot(t *testing.T) {
-	reboot := func(i byte, a string) *Query { return query(Request, i, with(optRequestedAddress, a)) }
+	reboot := func(i byte, a string) *Query { return query(Request, i, with(opt4.RequestedAddress, a)) }
 	bc, far := heard("", ""), relayed("10.71.0.1")
 	there := func(q *Query) *Query { return q.from("10.71.0.1", "") }
 	runRequests(t, []requestCase{
@@ -229,16 +230,16 @@ func TestRequest_RFC2131_4_3_2_Renewing(t *testing.T) {
 			here("10.67.0.120"), nak, ""},
 		{"V4-151 no binding, behind a router", nil, renew(1, "10.70.0.120"), here("10.70.0.120"), silent, ""},
 		{"V4-152 address and server named, in agreement", bound(1, "10.67.0.120"),
-			query(Request, 1, with(optRequestedAddress, "10.67.0.120"), with(optServerID, addrN1)).from("",
+			query(Request, 1, with(opt4.RequestedAddress, "10.67.0.120"), with(opt4.ServerID, addrN1)).from("",
 				"10.67.0.120"),
 			here("10.67.0.120"), ack, "10.67.0.120"},
 		{"V4-152 server named, behind a router", func(w *world) { w.bind(query(Request, 1), "floor", "10.70.0.120") },
-			query(Request, 1, with(optServerID, addrN1)).from("", "10.70.0.120"), here("10.70.0.120"), ack,
+			query(Request, 1, with(opt4.ServerID, addrN1)).from("", "10.70.0.120"), here("10.70.0.120"), ack,
 			"10.70.0.120"},
 		{"V4-152 another server named", bound(1, "10.67.0.120"),
-			query(Request, 1, with(optServerID, "10.67.0.9")).from("", "10.67.0.120"), here("10.67.0.120"), silent, ""},
+			query(Request, 1, with(opt4.ServerID, "10.67.0.9")).from("", "10.67.0.120"), here("10.67.0.120"), silent, ""},
 		{"V4-152 address named, in agreement", bound(1, "10.67.0.120"),
-			query(Request, 1, with(optRequestedAddress, "10.67.0.120")).from("", "10.67.0.120"),
+			query(Request, 1, with(opt4.RequestedAddress, "10.67.0.120")).from("", "10.67.0.120"),
 			here("10.67.0.120"), ack, "10.67.0.120"},
 		{"V4-153 from another source", bound(1, "10.67.0.120"), renew(1, "10.67.0.120"), here("10.67.0.199"),
 			ack, "10.67.0.120"},
@@ -313,7 +314,7 @@ func TestRequest_V4_156_RenumberedLink(t *testing.T) {
 	routed := heard(old, "10.80.0.2")
 	routed.Prefixes = []netip.Prefix{netip.MustParsePrefix("10.80.0.2/24")}
 	runRequests(t, []requestCase{
-		{"rebooting", renumbered, query(Request, 1, with(optRequestedAddress, old)), heard("", ""), nak, ""},
+		{"rebooting", renumbered, query(Request, 1, with(opt4.RequestedAddress, old)), heard("", ""), nak, ""},
 		{"rebinding", renumbered, query(Request, 1).from("", old), heard(old, ""), nak, ""},
 		{"renewing", renumbered, query(Request, 1).from("", old), heard(old, addrN1.String()), nak, ""},
 		{"renewing from an unknown link", renumbered, query(Request, 1).from("", old), routed, silent, ""},
@@ -323,11 +324,11 @@ func TestRequest_V4_156_RenumberedLink(t *testing.T) {
 
 func TestRequest_V4_016_V4_125_ServerIdentifierOfZeros(t *testing.T) {
 	const a = "10.67.0.120"
-	none := with(optServerID, "0.0.0.0")
-	asks := query(Request, 1, with(optRequestedAddress, a), none)
+	none := with(opt4.ServerID, "0.0.0.0")
+	asks := query(Request, 1, with(opt4.RequestedAddress, a), none)
 	offered := func(xid uint32) func(*world) {
 		return func(w *world) {
-			q := query(Discover, 1, with(optRequestedAddress, a))
+			q := query(Discover, 1, with(opt4.RequestedAddress, a))
 			q.XID = xid
 			w.exchange(q, heard("", ""))
 		}

@@ -10,6 +10,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // portClasses puts every relayed client into the class of its circuit, as a template does.
@@ -40,7 +41,7 @@ func placesWorld(t *testing.T, level uint32) *world {
 // atCircuit is a message that came through the relay from a circuit.
 func atCircuit(kind MessageType, i byte, circuit string, options ...Option) *Query {
 	q := query(kind, i, options...).from(relayG.String(), "")
-	q.Options.Append(optRelayInfo, append([]byte{1, byte(len(circuit))}, circuit...))
+	q.Options.Append(opt4.RelayInfo, append([]byte{1, byte(len(circuit))}, circuit...))
 	return q
 }
 
@@ -51,23 +52,23 @@ func TestReservation_V4_087_V4_155_AtACircuit(t *testing.T) {
 		"a": {"10.68.0.50", "rack-a"}, "b": {"10.68.0.51", "rack-b"},
 	} {
 		w := placesWorld(t, storage.Level)
-		names := with(optParameterList, []byte{optHostname})
+		names := with(opt4.ParameterList, []byte{opt4.Hostname})
 		if a := w.exchange(atCircuit(Discover, 7, circuit, names), relayed(relayG.String())); a.msg.YIAddr != ip(want.addr) {
 			t.Fatalf("circuit %s: %v, want an OFFER of %s", circuit, a, want.addr)
 		}
-		q := atCircuit(Request, 7, circuit, names, with(optRequestedAddress, want.addr), with(optServerID, addrN1))
+		q := atCircuit(Request, 7, circuit, names, with(opt4.RequestedAddress, want.addr), with(opt4.ServerID, addrN1))
 		a := w.exchange(q, relayed(relayG.String()))
 		if a.verdict() != "ACK" || a.msg.YIAddr != ip(want.addr) {
 			t.Fatalf("circuit %s: %v, want an ACK", circuit, a)
 		}
-		wantOption(t, &a.msg, optHostname, []byte(want.name))
+		wantOption(t, &a.msg, opt4.Hostname, []byte(want.name))
 		w.advance(1800)
 		q = query(Request, 7, names).from("", want.addr)
 		a = w.exchange(q, heard(want.addr, addrN1.String()))
 		if a.verdict() != "ACK" || a.d.Proposal.Command != nil || a.d.Classes[0] != config.Known {
 			t.Errorf("circuit %s, renewal: %v, classes %v, want an ACK inside the booking", circuit, a, a.d.Classes)
 		}
-		wantOption(t, &a.msg, optHostname, []byte(want.name))
+		wantOption(t, &a.msg, opt4.Hostname, []byte(want.name))
 		if a.d.Answer.Extend == nil {
 			w.advance(1800)
 			a = w.exchange(q, heard(want.addr, addrN1.String()))
@@ -87,7 +88,7 @@ func TestReservation_V4_087_V4_155_AtACircuit(t *testing.T) {
 func TestReservation_V4_079_MovedToAnotherCircuit(t *testing.T) {
 	for level, want := range map[uint32]verdict{feature.Clients - 1: "ACK", storage.Level: "NAK"} {
 		w := placesWorld(t, level)
-		q := atCircuit(Request, 7, "a", with(optRequestedAddress, "10.68.0.50"), with(optServerID, addrN1))
+		q := atCircuit(Request, 7, "a", with(opt4.RequestedAddress, "10.68.0.50"), with(opt4.ServerID, addrN1))
 		if a := w.exchange(q, relayed(relayG.String())); a.verdict() != "ACK" {
 			t.Fatal(a)
 		}
@@ -131,8 +132,8 @@ func TestRequest_ACopyWithoutThePortDoesNotMoveTheDevice(t *testing.T) {
 			{Hardware: [][]byte{mac(1)}, Address: ip(ofCard)},
 		}
 	})
-	address := with(optRequestedAddress, ofPort)
-	server := with(optServerID, addrN1)
+	address := with(opt4.RequestedAddress, ofPort)
+	server := with(opt4.ServerID, addrN1)
 	if got := w.exchange(atCircuit(Request, 1, "a", address, server), relayed(agent)); got.msg.Type != ACK {
 		t.Fatalf("with the port: got %v, want an ACK", got)
 	}

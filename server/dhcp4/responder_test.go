@@ -9,6 +9,7 @@ import (
 	"port67/server/dhcp"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 func TestResponder_HA_002_WhoAnswers(t *testing.T) {
@@ -22,7 +23,7 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 	}
 	of1, of2, of3 := owned(n1), owned(n2), owned(n3)
 	secs := func(q *Query, s uint16) *Query { q.Secs = s; return q }
-	take := with(optRequestedAddress, "10.67.0.120")
+	take := with(opt4.RequestedAddress, "10.67.0.120")
 	bc := heard("", "")
 	for _, c := range []struct {
 		name  string
@@ -34,15 +35,15 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 		{"own client", nil, query(Discover, of1), bc, nil},
 		{"client of the node before", nil, query(Discover, of3), bc, []storage.NodeID{n3}},
 		{"client of the node after", nil, query(Discover, of2), bc, []storage.NodeID{n2, n3}},
-		{"chose this node", nil, query(Request, of2, with(optServerID, addrN1), take), bc, nil},
-		{"chose another node", nil, query(Request, of1, with(optServerID, addrN2), take), bc,
+		{"chose this node", nil, query(Request, of2, with(opt4.ServerID, addrN1), take), bc, nil},
+		{"chose another node", nil, query(Request, of1, with(opt4.ServerID, addrN2), take), bc,
 			[]storage.NodeID{n2, n3}},
 		{"chose the service address", func(w *world) {
 			w.reconfigure(func(c *config.Config) { c.Subnets[0].ServiceAddress = ip("10.67.0.67") })
-		}, query(Request, of3, with(optServerID, "10.67.0.67"), take), bc, []storage.NodeID{n3}},
+		}, query(Request, of3, with(opt4.ServerID, "10.67.0.67"), take), bc, []storage.NodeID{n3}},
 		{"chose a node that is drained",
 			func(w *world) { w.own(func(b int) storage.NodeID { return []storage.NodeID{n1, n3}[b%2] }) },
-			query(Request, of1, with(optServerID, addrN2), take), bc, orderAfter(of1)},
+			query(Request, of1, with(opt4.ServerID, addrN2), take), bc, orderAfter(of1)},
 		{"by unicast", nil, query(Discover, of2), heard("10.67.0.9", "10.67.0.2"), nil},
 		{"by a relay to this node", nil, query(Discover, of3).from("10.68.0.1", ""), relayed("10.68.0.1"),
 			[]storage.NodeID{n3}},
@@ -69,9 +70,9 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 			w.reconfigure(func(c *config.Config) { c.Subnets[0].Probe.ICMP = ptr(true) })
 		}, query(Discover, of1), bc, nil},
 		{"chose another node than the leader", func(w *world) { w.self.Leader = n1 },
-			query(Request, of1, with(optServerID, addrN2), take), bc, []storage.NodeID{n2, n3}},
+			query(Request, of1, with(opt4.ServerID, addrN2), take), bc, []storage.NodeID{n2, n3}},
 		{"retransmitted, and chose another node", func(w *world) { w.unanswered = true },
-			query(Request, of1, with(optServerID, addrN2), take), bc, nil},
+			query(Request, of1, with(opt4.ServerID, addrN2), take), bc, nil},
 		{"retransmitted, the other node is busy", func(w *world) { w.unanswered, w.busy = true, n3 },
 			query(Discover, of3), bc, []storage.NodeID{n3}},
 		{"a first message with secs", nil, secs(query(Discover, of3), 4), bc, []storage.NodeID{n3}},

@@ -6,6 +6,7 @@ import (
 
 	"port67/storage"
 	"port67/storage/configfile"
+	"port67/storage/option/opt4"
 	"port67/storage/reservation"
 )
 
@@ -38,7 +39,7 @@ func TestRestore_WithholdsOptionsThatLabelsChoose(t *testing.T) {
 			t.Fatalf("no answer: %v", d.Silence)
 		}
 		has := func(code uint8) bool { _, ok := g.Option(code); return ok }
-		boots := g.BootFile != "" || has(optBootFile)
+		boots := g.BootFile != "" || has(opt4.BootFile)
 		if boots == waits || has(114) == waits || !has(3) || !has(17) {
 			t.Errorf("labels wait: %t: got the boot file %q and the options %v", waits, g.BootFile, g.Options)
 		}

@@ -8,6 +8,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // set returns a scene that changes the configuration.
@@ -65,20 +66,20 @@ func TestRequest_V4_151_NAKBehindARouter(t *testing.T) {
 
 func TestRequest_V4_144_UnknownLinks(t *testing.T) {
 	deny := set(func(c *config.Config) { c.NAKUnknownLinks = true })
-	reboot := query(Request, 1, with(optRequestedAddress, "10.99.0.9")).from("10.99.0.1", "")
+	reboot := query(Request, 1, with(opt4.RequestedAddress, "10.99.0.9")).from("10.99.0.1", "")
 	runRequests(t, []requestCase{
 		{"silent by default", nil, reboot, relayed("10.99.0.1"), silent, ""},
 		{"rebooting", deny, reboot, relayed("10.99.0.1"), nak, ""},
 		{"rebooting with an address of another link", then(deny, bound(1, "10.67.0.120")),
-			query(Request, 1, with(optRequestedAddress, "10.67.0.120")).from("10.99.0.1", ""), relayed("10.99.0.1"), nak, ""},
+			query(Request, 1, with(opt4.RequestedAddress, "10.67.0.120")).from("10.99.0.1", ""), relayed("10.99.0.1"), nak, ""},
 		{"P13 rebooting with an address whose subnet was removed", then(bound(1, "10.67.0.120"),
 			set(func(c *config.Config) { c.NAKUnknownLinks, c.Subnets = true, c.Subnets[1:] })),
-			query(Request, 1, with(optRequestedAddress, "10.67.0.120")), heard("", ""), silent, ""},
+			query(Request, 1, with(opt4.RequestedAddress, "10.67.0.120")), heard("", ""), silent, ""},
 		{"rebinding", deny, query(Request, 1).from("10.99.0.1", "10.99.0.9"), relayed("10.99.0.1"), silent, ""},
-		{"selecting", deny, query(Request, 1, with(optRequestedAddress, "10.99.0.9"), with(optServerID, addrN1)).
+		{"selecting", deny, query(Request, 1, with(opt4.RequestedAddress, "10.99.0.9"), with(opt4.ServerID, addrN1)).
 			from("10.99.0.1", ""), relayed("10.99.0.1"), silent, ""},
 		{"a relay that is not in the list", deny,
-			query(Request, 1, with(optRequestedAddress, "10.68.0.9")).from("10.68.0.9", ""), relayed("10.68.0.9"), silent, ""},
+			query(Request, 1, with(opt4.RequestedAddress, "10.68.0.9")).from("10.68.0.9", ""), relayed("10.68.0.9"), silent, ""},
 	})
 }
 
@@ -87,11 +88,11 @@ func TestRequest_V4_144_UnknownLinks(t *testing.T) {
 func TestRequest_V4_144_HA_015_UnknownLinks(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.NAKUnknownLinks = true })
-	cid := with(optClientID, []byte{1, 2, 3})
-	q := query(Request, 1, with(optRequestedAddress, "10.99.0.9"), cid).from("10.99.0.1", "")
+	cid := with(opt4.ClientID, []byte{1, 2, 3})
+	q := query(Request, 1, with(opt4.RequestedAddress, "10.99.0.9"), cid).from("10.99.0.1", "")
 	a := w.exchange(q, relayed("10.99.0.1"))
-	wantOption(t, &a.msg, optServerID, addrN1.AsSlice())
-	wantOption(t, &a.msg, optClientID, cid.Data)
+	wantOption(t, &a.msg, opt4.ServerID, addrN1.AsSlice())
+	wantOption(t, &a.msg, opt4.ClientID, cid.Data)
 	if a.dest.Addr != q.GIAddr || a.msg.Flags&BroadcastFlag == 0 {
 		t.Errorf("V4-027 sent to %+v with flags %04x, want it broadcast by the relay", a.dest, a.msg.Flags)
 	}
@@ -121,7 +122,7 @@ func TestReply_V4_071_KeepExpiry(t *testing.T) {
 		want   lease.Seconds
 	}{
 		{"what is left", 3000, nil, 600},
-		{"asked for a time", 3000, []Option{with(optLeaseTime, 1200)}, 1200},
+		{"asked for a time", 3000, []Option{with(opt4.LeaseTime, 1200)}, 1200},
 		{"the last minute is over", 3580, nil, 3600},
 		{"ran out", 100_000, nil, 3600},
 	} {
@@ -132,7 +133,7 @@ func TestReply_V4_071_KeepExpiry(t *testing.T) {
 			w.advance(c.passed)
 			offer, ackMsg := dora(t, w, query(Discover, 1, c.o...), heard("", ""))
 			for _, m := range []Message{offer, ackMsg} { // V4-067: the ACK has the same values as the OFFER.
-				wantOption(t, &m, optLeaseTime, seconds(c.want))
+				wantOption(t, &m, opt4.LeaseTime, seconds(c.want))
 			}
 		})
 	}
@@ -146,9 +147,9 @@ func TestTimers_V4_078_Spread(t *testing.T) {
 	seen := map[string]bool{}
 	for i := range byte(40) {
 		offer, ackMsg := dora(t, w, query(Discover, i), heard("", ""))
-		wantOption(t, &ackMsg, optT1, offer.option(optT1))
-		wantOption(t, &ackMsg, optT2, offer.option(optT2))
-		seen[string(offer.option(optT1))] = true
+		wantOption(t, &ackMsg, opt4.T1, offer.option(opt4.T1))
+		wantOption(t, &ackMsg, opt4.T2, offer.option(opt4.T2))
+		seen[string(offer.option(opt4.T1))] = true
 	}
 	if len(seen) < 30 {
 		t.Errorf("40 clients have %d values of T1, want them spread", len(seen))

@@ -4,6 +4,7 @@ import (
 	"port67/server/dhcp"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // sentTimers returns T1 and T2 for the reply that gives client k a lease of valid seconds. A timer of 0 is
@@ -18,10 +19,10 @@ func sentTimers(valid lease.Seconds, e *config.Effective, k lease.Key, shortened
 		t2 = min(t2, valid-min(twoRebinds, valid/2))
 		t1 = dhcp.T1Before(t1, t2)
 	}
-	if e.NeverSend[optT1] {
+	if e.NeverSend[opt4.T1] {
 		t1 = 0
 	}
-	if e.NeverSend[optT2] {
+	if e.NeverSend[opt4.T2] {
 		t2 = 0
 	}
 	switch {

@@ -6,6 +6,7 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // The client's default replaces a timer that is not sent (RFC 2131 §4.4.5).
@@ -16,7 +17,7 @@ func TestSentTimers_StayApart(t *testing.T) {
 		"t2 as a duration":  {T1: 500, T2: 875, T2After: 700},
 		"close percentages": {T1: 800, T2: 810},
 	} {
-		for _, omitted := range []uint8{0, optT1, optT2} {
+		for _, omitted := range []uint8{0, opt4.T1, opt4.T2} {
 			e.NeverSend = [256]bool{}
 			e.NeverSend[omitted] = true
 			for _, shortened := range []bool{false, true} {

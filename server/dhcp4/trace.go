@@ -8,6 +8,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // Trace records how a Decision and its reply were made, for explanations. Decide and Reply fill it in if Self
@@ -122,7 +123,7 @@ func (t *Trace) decided(c *chooser, d *Decision) {
 	case ByLinkSelection:
 		t.Where, _ = c.query.relayAddr(raiLinkSelection)
 	case BySubnetSelection:
-		t.Where, _ = c.query.addr(optSubnetSelection)
+		t.Where, _ = c.query.addr(opt4.SubnetSelection)
 	case ByGIAddr:
 		t.Where = c.query.GIAddr
 	case ByAddress, ByInterface:

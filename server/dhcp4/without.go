@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp/outcome"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // NoAddressReply is the content of an OFFER without an address (V4-105). The zero value means that the
@@ -27,13 +28,13 @@ const (
 // If auto-config is not set, a client that asks gets no answer, which is how a server allows clients to
 // configure themselves (RFC 2563 §2.3).
 func (c *chooser) without(a netip.Addr) (NoAddressReply, *config.Effective) {
-	_, asks := c.query.Options.Get(optAutoConfigure)
+	_, asks := c.query.Options.Get(opt4.AutoConfigure)
 	asks = asks && !a.IsValid()
-	if !asks && !c.query.asksFor(optV6OnlyPreferred) {
+	if !asks && !c.query.asksFor(opt4.V6OnlyPreferred) {
 		return 0, nil
 	}
 	e := c.settingsFor(a)
-	_, told := e.Option(optAutoConfigure)
+	_, told := e.Option(opt4.AutoConfigure)
 	switch {
 	case c.ipv6Only(e):
 		return IPv6Only, e
@@ -45,13 +46,13 @@ func (c *chooser) without(a netip.Addr) (NoAddressReply, *config.Effective) {
 
 // ipv6Only reports whether e tells the client to operate without IPv4, and the client supports that.
 func (c *chooser) ipv6Only(e *config.Effective) bool {
-	_, told := e.Option(optV6OnlyPreferred)
-	return e.IPv6Only && told && c.query.asksFor(optV6OnlyPreferred)
+	_, told := e.Option(opt4.V6OnlyPreferred)
+	return e.IPv6Only && told && c.query.asksFor(opt4.V6OnlyPreferred)
 }
 
 // asksFor reports whether an option is in the client's parameter request list.
 func (q *Query) asksFor(code uint8) bool {
-	list, _ := q.Options.Get(optParameterList)
+	list, _ := q.Options.Get(opt4.ParameterList)
 	return bytes.IndexByte(list, code) >= 0
 }
 
@@ -60,15 +61,15 @@ func (q *Query) asksFor(code uint8) bool {
 func (d *Decision) noAddress() Message {
 	m := d.header(OfferMsg)
 	m.Options = []ReplyOption{
-		{Code: optMessageType, Data: []byte{byte(OfferMsg)}},
-		{Code: optServerID, Data: d.serverID.AsSlice()},
+		{Code: opt4.MessageType, Data: []byte{byte(OfferMsg)}},
+		{Code: opt4.ServerID, Data: d.serverID.AsSlice()},
 	}
-	if wait, ok := d.Answer.settings.Option(optV6OnlyPreferred); ok && d.Answer.Instead == IPv6Only {
-		m.Options = append(m.Options, ReplyOption{Code: optV6OnlyPreferred, Data: wait})
+	if wait, ok := d.Answer.settings.Option(opt4.V6OnlyPreferred); ok && d.Answer.Instead == IPv6Only {
+		m.Options = append(m.Options, ReplyOption{Code: opt4.V6OnlyPreferred, Data: wait})
 	}
-	_, asks := d.query.Options.Get(optAutoConfigure)
-	if may, ok := d.Answer.settings.Option(optAutoConfigure); ok && asks {
-		m.Options = append(m.Options, ReplyOption{Code: optAutoConfigure, Data: may})
+	_, asks := d.query.Options.Get(opt4.AutoConfigure)
+	if may, ok := d.Answer.settings.Option(opt4.AutoConfigure); ok && asks {
+		m.Options = append(m.Options, ReplyOption{Code: opt4.AutoConfigure, Data: may})
 	}
 	d.layOut(&m, d.Answer.settings.Layout)
 	m.Options = d.echo(m.Options, &m, d.Answer.settings.EchoClientID)
@@ -92,7 +93,7 @@ func (s *Sender) LinkAddress() netip.Addr {
 	if a, ok := (&chooser{Sender: *s}).linkSelection(s.query); ok {
 		return a
 	}
-	if a, ok := s.query.addr(optSubnetSelection); ok {
+	if a, ok := s.query.addr(opt4.SubnetSelection); ok {
 		return a
 	}
 	return s.query.GIAddr

@@ -12,6 +12,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // A system that sends the same messages as the IPv6 stack of UEFI counts as firmware until it renews. A node
@@ -44,7 +45,7 @@ func (q *Query) key(ia *IA) lease.Key {
 // card: see config.Compiled.HardwareInDUID.
 func hardwareOf(q *Query, in *dhcp.Ingress) (htype uint8, hardware string) {
 	for i := len(q.Relays) - 1; i >= 0; i-- {
-		if b, ok := q.Relays[i].Option(optLinkLayer); ok && len(b) > 2 && b[0] == 0 && lease.Identifies(b[2:]) {
+		if b, ok := q.Relays[i].Option(opt6.LinkLayer); ok && len(b) > 2 && b[0] == 0 && lease.Identifies(b[2:]) {
 			return b[1], string(b[2:])
 		}
 	}
@@ -83,8 +84,8 @@ func (q *Query) relayInfo() string {
 		skip  int
 		under uint8
 	}{
-		{optInterfaceID, 0, circuitID}, {optRemoteID, 4, remoteID}, {optSubscriberID, 0, subscriberID},
-		{optRelayID, 0, relayID},
+		{opt6.InterfaceID, 0, circuitID}, {opt6.RemoteID, 4, remoteID}, {opt6.SubscriberID, 0, subscriberID},
+		{opt6.RelayID, 0, relayID},
 	} {
 		for i := len(q.Relays) - 1; i >= 0; i-- {
 			b, ok := q.Relays[i].Option(o.code)
@@ -141,7 +142,7 @@ func (q *Query) Path() netip.Addr {
 
 // Firmware reports whether the client boots over the network (RFC 5970 §3.3).
 func (q *Query) Firmware() bool {
-	_, boots := q.Option(optClientArch)
+	_, boots := q.Option(opt6.Architecture)
 	return boots
 }
 
@@ -151,10 +152,10 @@ func (q *Query) Firmware() bool {
 // counts, so a system that looks the same does not keep the mark.
 func (c *chooser) isStack(k lease.Key) bool {
 	const onlyDNSServers = "\x00\x17"
-	if requested, _ := c.query.Option(optORO); string(requested) != onlyDNSServers || len(c.query.IAs) != 1 {
+	if requested, _ := c.query.Option(opt6.ORO); string(requested) != onlyDNSServers || len(c.query.IAs) != 1 {
 		return false
 	}
-	if _, named := c.query.Option(optFQDN); named || k.IsForPrefixes() {
+	if _, named := c.query.Option(opt6.FQDN); named || k.IsForPrefixes() {
 		return false
 	}
 	if c.query.Type != Solicit && c.query.Type != Request {
@@ -178,7 +179,7 @@ func (c *chooser) revealsFirmware(client *storage.Client, a netip.Addr) bool {
 // VendorClass returns the complete classes that follow the enterprise number in the vendor class option,
 // separated by commas (RFC 9915 §21.16).
 func (q *Query) VendorClass() string {
-	data, _ := q.Option(optVendorClass)
+	data, _ := q.Option(opt6.VendorClass)
 	var room [lease.VendorClassMax]byte
 	all := room[:0]
 	data = data[min(4, len(data)):]
@@ -229,13 +230,13 @@ func (c *chooser) succeeds(k lease.Key) bool {
 
 // Unnamed reports whether the client wants no name in the DNS: see dhcp4.
 func (q *Query) Unnamed() bool {
-	sent, _ := q.Option(optFQDN)
+	sent, _ := q.Option(opt6.FQDN)
 	return len(sent) > 0 && sent[0]&(fqdnNoUpdates|fqdnServer) == fqdnNoUpdates
 }
 
 // Hostname returns the name that the client sent (RFC 4704).
 func (q *Query) Hostname() string {
-	b, _ := q.Option(optFQDN)
+	b, _ := q.Option(opt6.FQDN)
 	if len(b) < 2 {
 		return ""
 	}
@@ -244,7 +245,7 @@ func (q *Query) Hostname() string {
 
 // SentName returns the octets of the name in option 39. Unlike Hostname, it accepts any plain text.
 func (q *Query) SentName() string {
-	b, _ := q.Option(optFQDN)
+	b, _ := q.Option(opt6.FQDN)
 	if len(b) < 2 {
 		return ""
 	}
@@ -280,6 +281,6 @@ func (q *Query) RelayPort() bool {
 	if len(q.Relays) == 0 {
 		return false
 	}
-	_, ok := q.Relays[0].Option(optRelayPort)
+	_, ok := q.Relays[0].Option(opt6.RelayPort)
 	return ok
 }

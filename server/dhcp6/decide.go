@@ -12,6 +12,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // NodeFacts holds what the deciding node knows in addition to the replicated state. See dhcp4.NodeFacts for
@@ -304,7 +305,7 @@ func (q *Query) trying() lease.Seconds { return lease.Seconds(q.Elapsed() / 100)
 
 // Elapsed returns how long the client has been trying, in hundredths of a second.
 func (q *Query) Elapsed() uint16 {
-	b, _ := q.Option(optElapsed)
+	b, _ := q.Option(opt6.Elapsed)
 	if len(b) != 2 {
 		return 0
 	}

@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp/outcome"
 	"port67/storage/config"
+	"port67/storage/option/opt6"
 )
 
 // A client that asks only for options needs no subnet, so it gets the global options, as from Kea. If none of
@@ -60,7 +61,7 @@ func (c *chooser) locate() outcome.Outcome {
 // relay agent, whose link address is at (V6-024).
 func (c *chooser) byInterfaceID(at netip.Addr) []*config.CompiledSubnet {
 	for _, r := range slices.Backward(c.query.Relays) {
-		if id, ok := r.Option(optInterfaceID); ok {
+		if id, ok := r.Option(opt6.InterfaceID); ok {
 			return slices.DeleteFunc(slices.Clone(c.Config.WithInterfaceID(id)), func(s *config.CompiledSubnet) bool {
 				return !c.admitsRelay(s, at)
 			})

@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp"
 	"port67/storage/config"
+	"port67/storage/option/opt6"
 )
 
 func TestLocate_V6_024_InterfaceID(t *testing.T) {
@@ -21,7 +22,7 @@ func TestLocate_V6_024_InterfaceID(t *testing.T) {
 		t.Fatal(problems)
 	}
 	agent := func(link, id string) Relay {
-		return Relay{Link: netip.MustParseAddr(link), Options: []Option{{optInterfaceID, []byte(id)}}}
+		return Relay{Link: netip.MustParseAddr(link), Options: []Option{{opt6.InterfaceID, []byte(id)}}}
 	}
 	for name, c := range map[string]struct {
 		relays []Relay

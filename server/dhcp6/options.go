@@ -10,30 +10,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-)
-
-// The options that this package itself reads or writes (RFC 9915 §21 unless noted).
-const (
-	optORO          = 6
-	optPreference   = 7
-	optElapsed      = 8
-	optRapidCommit  = 14
-	optVendorClass  = 16
-	optVendor       = 17
-	optInterfaceID  = 18
-	optRefreshTime  = 32
-	optRemoteID     = 37  // RFC 4649
-	optSubscriberID = 38  // RFC 4580
-	optFQDN         = 39  // RFC 4704
-	optERO          = 43  // RFC 4994
-	optRelayID      = 53  // RFC 5460
-	optBootFileURL  = 59  // RFC 5970
-	optClientArch   = 61  // RFC 5970
-	optERPDomain    = 65  // RFC 6440
-	optRSOO         = 66  // RFC 6422
-	optPDExclude    = 67  // RFC 6603
-	optLinkLayer    = 79  // RFC 6939
-	optRelayPort    = 135 // RFC 8357
+	"port67/storage/option/opt6"
 )
 
 // options returns the options of a reply other than its IAs: the requested options in the client's order
@@ -41,10 +18,10 @@ const (
 func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 	b := builder{d: d, e: e}
 	if d.Rapid {
-		b.list = append(b.list, Option{Code: optRapidCommit})
+		b.list = append(b.list, Option{Code: opt6.RapidCommit})
 	}
-	if b.always(optPreference) || m.Type == Advertise && e.Preference > 0 && complete(m) { // V6-037
-		b.list = append(b.list, Option{optPreference, []byte{e.Preference}})
+	if b.always(opt6.Preference) || m.Type == Advertise && e.Preference > 0 && complete(m) { // V6-037
+		b.list = append(b.list, Option{opt6.Preference, []byte{e.Preference}})
 	}
 	b.requested()
 	b.vendors()
@@ -54,12 +31,12 @@ func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 		}
 	}
 	b.supplied()
-	if name := d.answerFQDN(m, b.always(optFQDN)); name != nil {
-		b.list = append(b.list, Option{optFQDN, name})
+	if name := d.answerFQDN(m, b.always(opt6.FQDN)); name != nil {
+		b.list = append(b.list, Option{opt6.FQDN, name})
 	}
-	if _, boots := find(b.list, optBootFileURL); boots {
+	if _, boots := find(b.list, opt6.BootFileURL); boots {
 		if class := d.query.httpClient(); class != nil {
-			b.list = append(b.list, Option{optVendorClass, class})
+			b.list = append(b.list, Option{opt6.VendorClass, class})
 		}
 	}
 	return b.list
@@ -69,7 +46,7 @@ func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 // same vendor class. It returns nil for other clients.
 func (q *Query) httpClient() []byte {
 	const number, name = 4 + 2, "HTTPClient" // behind the vendor's number and the length of the first class
-	sent, _ := q.Option(optVendorClass)
+	sent, _ := q.Option(opt6.VendorClass)
 	if len(sent) < number || !bytes.HasPrefix(sent[number:], []byte(name)) {
 		return nil
 	}
@@ -97,7 +74,7 @@ func (b *builder) always(code uint16) bool {
 
 // requested appends the options that the client requests.
 func (b *builder) requested() {
-	list, _ := b.d.query.Option(optORO)
+	list, _ := b.d.query.Option(opt6.ORO)
 	for ; len(list) >= 2; list = list[2:] {
 		b.value(binary.BigEndian.Uint16(list))
 	}
@@ -110,7 +87,7 @@ func (b *builder) value(code uint16) {
 		return
 	}
 	b.have = append(b.have, code)
-	if code == optRefreshTime && b.d.query.Type != InformationRequest { // V6-080
+	if code == opt6.RefreshTime && b.d.query.Type != InformationRequest { // V6-080
 		return
 	}
 	values, _ := b.e.Options6.Option(code)
@@ -122,11 +99,11 @@ func (b *builder) value(code uint16) {
 // vendors answers a client that sends vendor options without requesting any: the client gets the options of
 // the enterprises that it names (V6-107).
 func (b *builder) vendors() {
-	if _, sent := b.d.query.Option(optVendor); !sent {
+	if _, sent := b.d.query.Option(opt6.VendorOptions); !sent {
 		return
 	}
 	from := len(b.list)
-	b.value(optVendor)
+	b.value(opt6.VendorOptions)
 	named := slices.DeleteFunc(b.list[from:], func(o Option) bool { return !b.d.query.namesEnterprise(o.Data) })
 	b.list = b.list[:from+len(named)]
 }
@@ -135,7 +112,7 @@ func (b *builder) vendors() {
 // number at the start of value.
 func (q *Query) namesEnterprise(value []byte) bool {
 	return len(value) >= 4 && slices.ContainsFunc(q.Options, func(o Option) bool {
-		return (o.Code == optVendor || o.Code == optVendorClass) && bytes.HasPrefix(o.Data, value[:4])
+		return (o.Code == opt6.VendorOptions || o.Code == opt6.VendorClass) && bytes.HasPrefix(o.Data, value[:4])
 	})
 }
 
@@ -143,21 +120,21 @@ func (q *Query) namesEnterprise(value []byte) bool {
 // configuration has that option (V6-095). IANA's registry allows relay agents to supply no other option.
 func (b *builder) supplied() {
 	if b.e.Options6 != nil {
-		_, ours := b.e.Options6.Option(optERPDomain)
-		if ours || slices.Contains(b.e.Options6.NeverSend, optERPDomain) {
+		_, ours := b.e.Options6.Option(opt6.ERPDomain)
+		if ours || slices.Contains(b.e.Options6.NeverSend, opt6.ERPDomain) {
 			return
 		}
 	}
 	relays := b.d.query.Relays
 	for i := len(relays) - 1; i >= 0; i-- {
-		list, _ := relays[i].Option(optRSOO)
+		list, _ := relays[i].Option(opt6.RSOO)
 		for len(list) >= 4 {
 			end := 4 + int(binary.BigEndian.Uint16(list[2:]))
 			if end > len(list) {
 				break
 			}
-			if binary.BigEndian.Uint16(list) == optERPDomain {
-				b.list = append(b.list, Option{optERPDomain, list[4:end]})
+			if binary.BigEndian.Uint16(list) == opt6.ERPDomain {
+				b.list = append(b.list, Option{opt6.ERPDomain, list[4:end]})
 				return
 			}
 			list = list[end:]
@@ -224,7 +201,7 @@ func (d *Decision) reservedName() string {
 // that nothing is updated, and carries the name from the client's reservation or else the client's own. For a
 // client that did not send the option, the result is nil, unless always is set and the client has a name.
 func (d *Decision) answerFQDN(m *ReplyResult, always bool) []byte {
-	sent, _ := d.query.Option(optFQDN)
+	sent, _ := d.query.Option(opt6.FQDN)
 	if len(sent) == 0 && !always {
 		return nil
 	}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"net/netip"
 	"slices"
+
+	"port67/storage/option/opt6"
 )
 
 // Query is a parsed message from a client, with the data that relay agents added. wire6.Parse creates it.
@@ -99,7 +101,7 @@ func find(options []Option, code uint16) ([]byte, bool) {
 
 // Requests reports whether the client asks for an option (RFC 9915 §21.7).
 func (q *Query) Requests(code uint16) bool {
-	list, _ := q.Option(optORO)
+	list, _ := q.Option(opt6.ORO)
 	return lists(list, code)
 }
 
@@ -122,9 +124,9 @@ func (q *Query) ReplyRelays(room *Scratch) []ReplyRelay {
 	for i := range q.Relays {
 		r := &q.Relays[i]
 		out[i] = ReplyRelay{Hops: r.Hops, Link: r.Link, Peer: r.Peer}
-		echo, _ := r.Option(optERO)
+		echo, _ := r.Option(opt6.ERO)
 		for _, o := range r.Options {
-			if o.Code == optInterfaceID || o.Code == optRelayPort || lists(echo, o.Code) {
+			if o.Code == opt6.InterfaceID || o.Code == opt6.RelayPort || lists(echo, o.Code) {
 				out[i].Options = append(out[i].Options, o)
 			}
 		}

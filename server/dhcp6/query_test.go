@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+
+	"port67/storage/option/opt6"
 )
 
 // V6-090 … V6-094: each relay agent gets back its own options, and the options that it asks for.
@@ -14,18 +16,18 @@ func TestQuery_ReplyRelays(t *testing.T) {
 	}
 	link, peer := netip.MustParseAddr("2001:db8:67::1"), netip.MustParseAddr("fe80::9")
 	q.Relays = append(q.Relays, Relay{Hops: 1, Link: netip.IPv6Unspecified(), Peer: link})
-	q.AddRelayOption(Option{optInterfaceID, []byte("port 7")})
+	q.AddRelayOption(Option{opt6.InterfaceID, []byte("port 7")})
 	q.AddRelayOption(Option{37, []byte("remote")})
 	q.Relays = append(q.Relays, Relay{Link: link, Peer: peer})
 	q.AddRelayOption(Option{37, []byte("remote")})
-	q.AddRelayOption(Option{optRelayPort, []byte{2, 35}})
+	q.AddRelayOption(Option{opt6.RelayPort, []byte{2, 35}})
 	q.AddRelayOption(Option{38, []byte("subscriber")})
-	q.AddRelayOption(Option{optERO, []byte{0, 37, 0, 99}})
+	q.AddRelayOption(Option{opt6.ERO, []byte{0, 37, 0, 99}})
 	got := q.ReplyRelays(new(Scratch))
 	if len(got) != 2 || got[0].Hops != 1 || got[0].Peer != link || got[1].Link != link || got[1].Peer != peer {
 		t.Fatalf("V6-090: the way back is %+v", got)
 	}
-	for i, want := range [][]uint16{{optInterfaceID}, {37, optRelayPort}} {
+	for i, want := range [][]uint16{{opt6.InterfaceID}, {37, opt6.RelayPort}} {
 		var codes []uint16
 		for _, o := range got[i].Options {
 			codes = append(codes, o.Code)

@@ -10,6 +10,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // The human-readable texts of statuses.
@@ -240,7 +241,7 @@ func (d *Decision) lease(r *storage.Result) Lease {
 		Addr: a, Bits: r.Lease.Bits, Valid: uint32(r.AckedTime),
 		Preferred: preferred(r.AckedTime, e.LeasePreferred),
 	}
-	if l.Bits > 0 && d.query.Requests(optPDExclude) { // V6-102
+	if l.Bits > 0 && d.query.Requests(opt6.PDExclude) { // V6-102
 		if u := d.uplinkOf(a); u.Length > l.Bits {
 			l.Excluded = excluded(u, l.Bits)
 		}

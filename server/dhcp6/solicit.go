@@ -7,6 +7,7 @@ import (
 	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // namedMost is the maximum number of named addresses that are handled per IA. Each needs a command, the IA
@@ -105,7 +106,7 @@ func (c *chooser) solicit() Decision {
 		return noAnswer(outcome.OutOfTouch)
 	}
 	d, results := c.newDecision(Advertise)
-	_, rapid := c.query.Option(optRapidCommit)
+	_, rapid := c.query.Option(opt6.RapidCommit)
 	rapid = rapid && !c.self.OfferOnly
 	taken, own := c.self.Offers.Held(), c.view.BucketsOf(c.self.Node)
 	var given []netip.Addr

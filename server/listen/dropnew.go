@@ -3,6 +3,8 @@ package listen
 import (
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"port67/storage/option/opt6"
 )
 
 // This file makes the kernel drop the messages that would begin an exchange, before a socket queues them (see
@@ -56,7 +58,7 @@ func withoutDiscovers() []bpf.Instruction {
 
 // withoutSolicits drops SOLICITs that are direct, or are among the first options of one relay message.
 func withoutSolicits() []bpf.Instruction {
-	const solicit, relayForward, relayMessage, optionsMax = 1, 12, 9, 8
+	const solicit, relayForward, optionsMax = 1, 12, 8
 	filter := []bpf.Instruction{
 		bpf.LoadAbsolute{Off: udpHeader, Size: 1},
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: relayForward, SkipTrue: 1 + 6*optionsMax + 2},
@@ -65,7 +67,7 @@ func withoutSolicits() []bpf.Instruction {
 	for left := optionsMax - 1; left >= 0; left-- {
 		filter = append(filter,
 			bpf.LoadIndirect{Off: 0, Size: 2},
-			bpf.JumpIf{Cond: bpf.JumpEqual, Val: relayMessage, SkipTrue: uint8(4 + 6*left + 1)},
+			bpf.JumpIf{Cond: bpf.JumpEqual, Val: opt6.RelayMessage, SkipTrue: uint8(4 + 6*left + 1)},
 			bpf.LoadIndirect{Off: 2, Size: 2},
 			bpf.ALUOpConstant{Op: bpf.ALUOpAdd, Val: 4},
 			bpf.ALUOpX{Op: bpf.ALUOpAdd},

@@ -17,6 +17,8 @@ import (
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
 )
 
@@ -120,7 +122,7 @@ func (a *Answer) parse4(q *dhcp4.Query, b []byte) error {
 	if q.Type != dhcp4.NAK && q.Type != dhcp4.OfferMsg && q.Type != dhcp4.ACK && q.Type != 0 {
 		return ErrNoAnswer
 	}
-	id, _ := q.Options.Get(optServer)
+	id, _ := q.Options.Get(opt4.ServerID)
 	a.Kind, a.XID, a.Client, a.Server = Information, q.XID, string(q.Hardware()), string(id)
 	switch {
 	case q.Type == dhcp4.NAK:
@@ -173,7 +175,7 @@ func (a *Answer) add4(o dhcp4.Option) {
 func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 	for len(b) >= RelayHeader6 && dhcp6.MessageType(b[0]) == dhcp6.RelayReply {
 		code, data, rest, ok := Cut6(b[RelayHeader6:])
-		for ok && code != Relayed6 {
+		for ok && code != opt6.RelayMessage {
 			code, data, rest, ok = Cut6(rest)
 		}
 		b = data
@@ -193,7 +195,7 @@ func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 		}
 	}
 	slices.SortFunc(a.Leases, func(a, b Lease) int { return a.Addr.Compare(b.Addr) })
-	status, _ := q.Option(opt6Status)
+	status, _ := q.Option(opt6.Status)
 	var asked bool
 	a.Temporary, asked = temporaryOf(b[4:])
 	switch {
@@ -208,7 +210,7 @@ func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 	}
 	for _, o := range q.Options {
 		switch o.Code {
-		case 7, 8, 11, 12, opt6Status, opt6Rapid, 20:
+		case 7, 8, 11, 12, opt6.Status, opt6.RapidCommit, 20:
 		default:
 			a.Options = append(a.Options, Option{o.Code, o.Data})
 		}
@@ -221,12 +223,12 @@ func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 // parser skips this obsolete option (V6-012).
 func temporaryOf(b []byte) (_ netip.Addr, found bool) {
 	for code, ia, rest, ok := Cut6(b); ok; code, ia, rest, ok = Cut6(rest) {
-		if code != opt6Temporary || len(ia) < 4 {
+		if code != opt6.IATA || len(ia) < 4 {
 			continue
 		}
 		found = true
 		for code, l, rest, ok := Cut6(ia[4:]); ok; code, l, rest, ok = Cut6(rest) {
-			if code == opt6Address && len(l) >= 24 && binary.BigEndian.Uint32(l[20:]) > 0 {
+			if code == opt6.IAAddr && len(l) >= 24 && binary.BigEndian.Uint32(l[20:]) > 0 {
 				return netip.AddrFrom16([16]byte(l)), true
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"port67/server/diag/explain"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // Description is the first message of a client, in either protocol, without the client's link.
@@ -73,7 +74,7 @@ func (d *Description) encode4(relay, own netip.Addr) []byte {
 
 // encode6 returns the DHCPv6 message (RFC 9915 §8, §9, §21).
 func (d *Description) encode6(relay netip.Addr) []byte {
-	b := wire6.AppendOption([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6Client, d.DUID)
+	b := wire6.AppendOption([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6.ClientID, d.DUID)
 	ia := func() []byte { return append(binary.BigEndian.AppendUint32(nil, d.IAID), make([]byte, 8)...) }
 	addresses, prefixes, lifetimes := ia(), ia(), make([]byte, 8)
 	if a := d.Asked.Addr.AsSlice(); d.Asked.Bits > 0 {

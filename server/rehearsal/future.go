@@ -15,6 +15,8 @@ import (
 	"port67/server/dhcp6/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // The keywords of causes that concern the next renewal or the next start.
@@ -98,7 +100,7 @@ func (s *Stage) Reboot(m *Message, a netip.Addr) (Message, bool) {
 	out := *m
 	q, ok := s.dhcp4Of(m)
 	if ok {
-		info, _ := q.Options.Get(optRelayInfo)
+		info, _ := q.Options.Get(opt4.RelayInfo)
 		out.Payload = encodeQuery(q, dhcp4.Request, info, a)
 	}
 	return out, ok
@@ -109,10 +111,10 @@ func (s *Stage) Reboot(m *Message, a netip.Addr) (Message, bool) {
 func (s *Stage) Accept(m *Message, offer *Answer) Message {
 	out, ok := s.Reboot(m, offer.Leases[0].Addr)
 	if m.IsIPv6() {
-		start := wire6.AppendOption([]byte{byte(dhcp6.Request), 0, 0, 2}, opt6Server, []byte(offer.Server))
+		start := wire6.AppendOption([]byte{byte(dhcp6.Request), 0, 0, 2}, opt6.ServerID, []byte(offer.Server))
 		out.Payload = Rewrite6(m.Payload, start, nil)
 	} else if ok { // The option replaces the end marker.
-		out.Payload = append(Append4(out.Payload[:len(out.Payload)-1], optServer, []byte(offer.Server)), 255)
+		out.Payload = append(Append4(out.Payload[:len(out.Payload)-1], opt4.ServerID, []byte(offer.Server)), 255)
 	}
 	return out
 }
@@ -244,7 +246,7 @@ func (e *Entrances) Starts(s *Stage, m *Message, a, on netip.Addr) (out []Messag
 	if !known || !ok || !on.Is4() {
 		return []Message{s.StartOver(m, a)}
 	}
-	info, _ := q.Options.Get(optRelayInfo)
+	info, _ := q.Options.Get(opt4.RelayInfo)
 	if l, ok := s.View().Lease(a); ok && len(info) == 0 { // A renewal bypasses the relay agent.
 		info = []byte(l.RelayInfo)
 	}

@@ -12,6 +12,8 @@ import (
 	"port67/server/dhcp6/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // Message is a client's message, and how it arrives.
@@ -60,20 +62,13 @@ type Client struct {
 	RelayInfo []byte // option 82; may be empty
 }
 
-// Codes of options (RFC 2132, RFC 9915 §21).
-const (
-	optAsked, optType, optServer, optClientID, optRapid, optRelayInfo = 50, 53, 54, 61, 80, 82
-	opt6Client, opt6Server, opt6Status, opt6Rapid                     = 1, 2, 13, 14
-	opt6Temporary, opt6Address                                        = 4, 5
-)
-
 // FirstMessage returns the DISCOVER or SOLICIT with which c asks for address a, on the link of a.
 func (s *Stage) FirstMessage(c Client, a netip.Addr) Message {
 	if a.Is4() {
 		q := dhcp4.Query{HType: 1, HLen: uint8(min(len(c.Hardware), 16)), Cookie: true}
 		copy(q.CHAddr[:], c.Hardware)
 		if id := c.Key.Identifier(); len(id) > 0 && !c.Key.IsHardware() {
-			q.Options.Append(optClientID, id)
+			q.Options.Append(opt4.ClientID, id)
 		}
 		return s.discover(&q, c.RelayInfo, a)
 	}
@@ -96,7 +91,7 @@ func (s *Stage) FirstMessage(c Client, a netip.Addr) Message {
 func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 	out := Message{Payload: m.Payload, Ingress: m.Ingress, Assumed: m.Assumed}
 	if m.IsIPv6() {
-		without := map[uint16][]byte{opt6Server: nil, opt6Rapid: nil}
+		without := map[uint16][]byte{opt6.ServerID: nil, opt6.RapidCommit: nil}
 		out.Payload = Rewrite6(m.Payload, []byte{byte(dhcp6.Solicit)}, without)
 		return out
 	}
@@ -104,7 +99,7 @@ func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 	if err := wire4.ParseInto(q, m.Payload); err != nil || q.Type == 0 {
 		return out
 	}
-	info, _ := q.Options.Get(optRelayInfo)
+	info, _ := q.Options.Get(opt4.RelayInfo)
 	if q.Relayed() || q.CIAddr.IsUnspecified() {
 		out.Payload = encodeQuery(q, dhcp4.Discover, info, a)
 		return out
@@ -147,20 +142,20 @@ func encodeQuery(q *dhcp4.Query, t dhcp4.MessageType, info []byte, a netip.Addr)
 		GIAddr: q.GIAddr, CHAddr: q.CHAddr,
 	}
 	if t != 0 {
-		out.Options.Append(optType, []byte{byte(t)})
+		out.Options.Append(opt4.MessageType, []byte{byte(t)})
 	}
 	if t == dhcp4.Inform || t == dhcp4.Request && q.CIAddr == a {
 		out.CIAddr = a
 	} else if a.IsValid() {
-		out.Options.Append(optAsked, a.AsSlice())
+		out.Options.Append(opt4.RequestedAddress, a.AsSlice())
 	}
 	for _, o := range q.Options.All() {
-		if !slices.Contains([]uint8{optAsked, optType, optServer, optRapid, optRelayInfo}, o.Code) {
+		if !slices.Contains([]uint8{opt4.RequestedAddress, opt4.MessageType, opt4.ServerID, opt4.RapidCommit, opt4.RelayInfo}, o.Code) {
 			out.Options.Append(o.Code, o.Data)
 		}
 	}
 	if len(info) > 0 {
-		out.Options.Append(optRelayInfo, info)
+		out.Options.Append(opt4.RelayInfo, info)
 	}
 	return Encode4(&out)
 }

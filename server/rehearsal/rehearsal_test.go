@@ -12,6 +12,7 @@ import (
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 const siteYAML = `
@@ -279,14 +280,14 @@ func TestCompare_TemporaryAddresses(t *testing.T) {
 	s, a := stageOf(t, nil, "subnets:", "subnets:\n  - {prefix: 2001:db8::/64}"), netip.MustParseAddr("2001:db8::7")
 	iaid, duid := []byte{0, 0, 0, 1}, []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 1}
 	message := func(kind byte, ia []byte) []byte {
-		b := wire6.AppendOption(wire6.AppendOption([]byte{kind, 0, 0, 1}, opt6Client, duid), opt6Server, s.View().ServerDUID())
-		return wire6.AppendOption(b, opt6Temporary, slices.Concat(iaid, ia))
+		b := wire6.AppendOption(wire6.AppendOption([]byte{kind, 0, 0, 1}, opt6.ClientID, duid), opt6.ServerID, s.View().ServerDUID())
+		return wire6.AppendOption(b, opt6.IATA, slices.Concat(iaid, ia))
 	}
 	m := s.FirstMessage(Client{Key: lease.AddressesKey(1, duid)}, a)
 	m.Payload = message(3, nil)
 	for want, ia := range map[string][]byte{
-		"":                                   wire6.AppendOption(nil, opt6Status, []byte{0, 2}), // The old server had no address either.
-		"1 client gets no temporary address": wire6.AppendOption(nil, opt6Address, slices.Concat(a.AsSlice(), iaid, iaid)),
+		"":                                   wire6.AppendOption(nil, opt6.Status, []byte{0, 2}), // The old server had no address either.
+		"1 client gets no temporary address": wire6.AppendOption(nil, opt6.IAAddr, slices.Concat(a.AsSlice(), iaid, iaid)),
 	} {
 		before, err := ParseAnswer(message(7, ia), true)
 		if got, _, _ := strings.Cut(findings(s, &m, &before), ":"); got != want || err != nil {

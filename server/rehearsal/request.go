@@ -9,14 +9,14 @@ import (
 	"port67/server/dhcp6"
 	"port67/server/dhcp6/wire6"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // This file builds the messages of clients that do not really send them. explain, device, config diff,
 // rehearse and check --expect all use it, so that they describe the same client to the server.
 
-// RelayHeader6 is the length of the header of a DHCPv6 relay message, and Relayed6 the option that contains
-// the inner message (RFC 9915 §9).
-const RelayHeader6, Relayed6 = 34, 9
+// RelayHeader6 is the length of the header of a DHCPv6 relay message (RFC 9915 §9).
+const RelayHeader6 = 34
 
 // Encode4 returns a BOOTREQUEST with the options of q, and with the header fields that a client or a relay
 // agent sets (RFC 2131 §2). Invalid addresses become 0.0.0.0. q.Type is ignored: the type is an option.
@@ -74,7 +74,7 @@ func (a Agent) Forward6(message []byte, link netip.Addr, hardware []byte) []byte
 			out = wire6.AppendOption(out, o.code, append(o.before, o.data...))
 		}
 	}
-	return wire6.AppendOption(out, Relayed6, message)
+	return wire6.AppendOption(out, opt6.RelayMessage, message)
 }
 
 // Cut6 splits the first option off b. It returns false if b has no whole option.
@@ -106,7 +106,7 @@ func Rewrite6(b, start []byte, values map[uint16][]byte) []byte {
 	}
 	for code, data, rest, ok := Cut6(b[header:]); ok; code, data, rest, ok = Cut6(rest) {
 		switch value, replaced := values[code]; {
-		case relay && code == Relayed6:
+		case relay && code == opt6.RelayMessage:
 			data = Rewrite6(data, start, values)
 		case relay || !replaced:
 		case value == nil:

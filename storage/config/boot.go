@@ -10,6 +10,7 @@ import (
 	"port67/internal/feature"
 	"port67/storage/config/placeholder"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 )
 
 // BootScript is a text that the nodes serve as a boot file, with its placeholders filled in for each machine.
@@ -20,8 +21,6 @@ type BootScript struct {
 
 // The maximum sizes of one script and of all scripts, in bytes.
 const scriptMax, scriptsMax = 64 << 10, 1 << 20
-
-const optionBootFile = 67 // RFC 2132 §9.5
 
 var bootScriptsKey = Entry[Config]{
 	Key: Key{Name: "boot-scripts", Since: feature.BootServer, Text: "Texts that the nodes serve over TFTP and " +
@@ -162,10 +161,10 @@ func (f *bootFinder) inherited(e *Effective) {
 	if !e.NextNode {
 		return
 	}
-	plain, _ := e.Option(optionBootFile)
+	plain, _ := e.Option(opt4.BootFile)
 	names := []string{e.BootFile, string(plain)}
 	for _, o := range e.guarded {
-		if o.Code == optionBootFile && !o.template {
+		if o.Code == opt4.BootFile && !o.template {
 			names = append(names, string(o.Data))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"port67/storage/config/placeholder"
+	"port67/storage/option/opt4"
 	"port67/storage/reservation"
 )
 
@@ -18,8 +19,6 @@ import (
 // warning of doctor, because the site may run another TFTP server on that host. A missing file with a name
 // such as {{hostname}}.efi also causes only that warning, because not every reserved machine may need its
 // file.
-
-const optionLoaderConfig, optionLoaderPrefix = 209, 210 // RFC 5071 §4, §5
 
 // BootFilesAt returns, sorted, the files other than scripts that clients are told to fetch from the node with
 // the addresses of isNode. Unlike BootFiles, it covers servers that are named by address, classes and
@@ -142,8 +141,8 @@ func (c *Compiled) playBoots(records iter.Seq[reservation.Record], add func(...b
 	needed := p.scripts != nil
 	for s := range c.Config.everySettings {
 		needed = needed || s.hasTemplate() ||
-			slices.ContainsFunc(s.Options, func(o Option) bool { return o.Code == optionLoaderConfig }) ||
-			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Code == optionLoaderConfig })
+			slices.ContainsFunc(s.Options, func(o Option) bool { return o.Code == opt4.LoaderConfig }) ||
+			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Code == opt4.LoaderConfig })
 	}
 	if !needed {
 		return
@@ -333,7 +332,7 @@ func (p *bootPlayer) sources(plain, filled *Effective, unnamed []string, six boo
 		}
 	}
 	var loader bootSettings
-	loader.addOption(optionBootFile, []byte(name), false)
+	loader.addOption(opt4.BootFile, []byte(name), false)
 	return append(append(out, loader.urls...), bootSource{servers, loader.files})
 }
 
@@ -347,7 +346,7 @@ func (p *bootPlayer) loaderConfig(e *Effective) string {
 		data, _ := e.Option(code)
 		return strings.TrimRight(string(data), "\x00")
 	}
-	name, file := text(optionLoaderConfig), cmp.Or(text(optionBootFile), e.BootFile)
+	name, file := text(opt4.LoaderConfig), cmp.Or(text(opt4.BootFile), e.BootFile)
 	folder := file[:strings.LastIndexAny(file, `/\`)+1]
 	switch loader := strings.ToLower(file[len(folder):]); {
 	case name == "":
@@ -359,5 +358,5 @@ func (p *bootPlayer) loaderConfig(e *Effective) string {
 	case strings.Contains(name, "::") || strings.Contains(name, "://"):
 		return name
 	}
-	return cmp.Or(text(optionLoaderPrefix), folder) + name
+	return cmp.Or(text(opt4.LoaderPrefix), folder) + name
 }

@@ -10,6 +10,8 @@ import (
 
 	"port67/internal/feature"
 	"port67/storage/config/placeholder"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 var bootAllSubnetsKey = Entry[Config]{
@@ -19,11 +21,6 @@ var bootAllSubnetsKey = Entry[Config]{
 		"such as from a proxy DHCP server."},
 	field: toggle(func(c *Config) *bool { return &c.BootAllSubnets }),
 }
-
-const (
-	optionServerName, optionServerAddresses = 66, 150 // RFC 2132 §9.4, RFC 5859 §3
-	optionBootURL6                          = 59      // RFC 5970 §3.1
-)
 
 // answeringNode stands for the node that answers in a list of servers. No host has that name.
 const answeringNode = "{{node}}"
@@ -126,15 +123,15 @@ func (b *bootSettings) addURLs(text []byte, isFile bool) {
 
 // addOption adds a DHCPv4 option to b.
 func (b *bootSettings) addOption(code uint8, data []byte, template bool) {
-	b.addURLs(data, code == optionBootFile)
+	b.addURLs(data, code == opt4.BootFile)
 	switch {
 	case len(data) == 0 || bytes.Contains(data, []byte("://")):
-	case code == optionBootFile:
+	case code == opt4.BootFile:
 		b.files = append(b.files, strings.TrimRight(string(data), "\x00"))
-	case code == optionServerName:
+	case code == opt4.TFTPServer:
 		host, _, _ := strings.Cut(strings.ReplaceAll(strings.TrimRight(string(data), "\x00"), "/", ":"), ":")
 		b.named = append(b.named, host)
-	case code == optionServerAddresses:
+	case code == opt4.TFTPAddresses:
 		for four := range slices.Chunk(data, 4) {
 			if a, ok := netip.AddrFromSlice(four); template && a.String() == placeholder.Node4 {
 				b.named = append(b.named, answeringNode)
@@ -150,10 +147,10 @@ func bootSettingsOf(e *Effective, six bool) (b bootSettings) {
 	if six {
 		if e.Options6 != nil {
 			for _, o := range e.Options6.Options {
-				b.addURLs(bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
+				b.addURLs(bytes.Join(o.Data, []byte(" ")), o.Code == opt6.BootFileURL)
 			}
 			for _, o := range e.Options6.guarded {
-				b.addURLs(bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
+				b.addURLs(bytes.Join(o.Data, []byte(" ")), o.Code == opt6.BootFileURL)
 			}
 		}
 		return b
@@ -163,10 +160,10 @@ func bootSettingsOf(e *Effective, six bool) (b bootSettings) {
 	} else if e.NextServer.IsValid() && !e.NextServer.IsUnspecified() {
 		b.next = []string{e.NextServer.String()}
 	}
-	b.addOption(optionServerName, []byte(e.ServerName), false)
-	b.addOption(optionBootFile, []byte(e.BootFile), false)
+	b.addOption(opt4.TFTPServer, []byte(e.ServerName), false)
+	b.addOption(opt4.BootFile, []byte(e.BootFile), false)
 	for _, f := range e.BOOTP.Files {
-		b.addOption(optionBootFile, []byte(f.Path), false)
+		b.addOption(opt4.BootFile, []byte(f.Path), false)
 	}
 	for _, o := range e.Options {
 		b.addOption(o.Code, o.Data, false)

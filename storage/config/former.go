@@ -7,6 +7,8 @@ import (
 
 	"port67/internal/feature"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
 	"port67/storage/reservation"
 )
@@ -39,7 +41,7 @@ func (c *Config) PinDefaults() { c.pinDefaultRoute(true) }
 
 func (c *Config) pinDefaultRoute(add bool) {
 	lacks := func(o Option) bool {
-		return (o.Code == optionRoutes || o.Code == optionMSRoutes) && !HasDefaultRoute(o.Data)
+		return (o.Code == opt4.Routes || o.Code == opt4.MSRoutes) && !HasDefaultRoute(o.Data)
 	}
 	if c.AddDefaultTo121 == nil && c.anywhere(func(s *Settings) bool {
 		return slices.ContainsFunc(s.Options, lacks) ||
@@ -119,7 +121,7 @@ func (s *Settings) repeatVendorOptions6(outer *Settings) {
 	}
 	lost := option6.OtherSubOptions(outer.vendorOptions6(), own)
 	lost = option6.OtherEnterprises(lost, option6.OtherEnterprises(lost, own))
-	i, _ := slices.BinarySearchFunc(s.Options6, optionVendor6, byCode6)
+	i, _ := slices.BinarySearchFunc(s.Options6, opt6.VendorOptions, byCode6)
 	s.Options6 = slices.Clone(s.Options6)
 	s.Options6[i].Data = option6.JoinEnterprises(lost, own)
 }
@@ -168,7 +170,7 @@ func (c *Config) uninherited() []Problem {
 
 // vendorOptions6 returns the values of option 17 that all clients of s get, one for each enterprise.
 func (s *Settings) vendorOptions6() [][]byte {
-	if i, found := slices.BinarySearchFunc(s.Options6, optionVendor6, byCode6); found {
+	if i, found := slices.BinarySearchFunc(s.Options6, opt6.VendorOptions, byCode6); found {
 		return s.Options6[i].Data
 	}
 	return nil

@@ -6,19 +6,8 @@ import (
 	"slices"
 
 	"port67/storage/option"
-)
-
-// The DHCPv6 options that list DNS, SNTP and NTP servers (RFC 3646 §3, RFC 4075 §4, RFC 5908 §4).
-const (
-	option6DNS  = 23
-	option6SNTP = 31
-	option6NTP  = 56
-)
-
-// The DNS servers, and the name of the TFTP server, which is often an address (RFC 2132 §3.8, §9.4).
-const (
-	optionDNS        = 6
-	optionTFTPServer = 66
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // compileHosts collects the addresses of the servers and gateways that the configuration names.
@@ -50,14 +39,14 @@ func (c *Compiled) compileHosts() {
 func hostsIn(definitions *option.Definitions, o Option) (hosts []netip.Addr) {
 	fields := definitions.ByCode(o.Code).Type.Fields
 	switch {
-	case o.Code == optionSubnetMask || o.Code == optionBroadcast:
-	case o.Code == optionRoutes || o.Code == optionMSRoutes:
+	case o.Code == opt4.SubnetMask || o.Code == opt4.Broadcast:
+	case o.Code == opt4.Routes || o.Code == opt4.MSRoutes:
 		for _, via := range routesIn(o.Data) {
 			hosts = append(hosts, via)
 		}
 	case len(fields) == 1 && fields[0].Kind == option.Address:
 		return addressesIn(o.Data, 4)
-	case o.Code == optionTFTPServer:
+	case o.Code == opt4.TFTPServer:
 		if a, err := netip.ParseAddr(string(o.Data)); err == nil {
 			hosts = append(hosts, a)
 		}
@@ -70,9 +59,9 @@ func hostsIn6(o Option6) (hosts []netip.Addr) {
 	const ntpAddress = "\x00\x01\x00\x10" // the code and the length of that sub-option
 	for _, data := range o.Data {
 		switch o.Code {
-		case option6DNS, option6SNTP:
+		case opt6.DNSServers, opt6.SNTPServers:
 			hosts = append(hosts, addressesIn(data, 16)...)
-		case option6NTP:
+		case opt6.NTPServer:
 			if address, ok := bytes.CutPrefix(data, []byte(ntpAddress)); ok {
 				hosts = append(hosts, addressesIn(address, 16)...)
 			}

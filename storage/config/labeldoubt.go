@@ -3,6 +3,8 @@ package config
 import (
 	"bytes"
 	"slices"
+
+	"port67/storage/option/opt4"
 )
 
 // anyLabelValue stands for the unknown value of a label. It is valid as a text, a name and an address.
@@ -19,12 +21,6 @@ func configuresNetwork(code uint8) bool {
 func configuresNetwork6(code uint16) bool {
 	return slices.Contains([]uint16{23, 24, 31, 56, 64, 94, 95, 96}, code)
 }
-
-// The options that name the boot server and the boot file (RFC 2132 §9.4, §9.5).
-const (
-	codeOfBootServer = 66
-	codeOfBootFile   = 67
-)
 
 // WithoutLabelled returns the filled settings e of machine m without the boot file and the options that would
 // differ if m had other labels, and reports whether it has removed any. A missing label can start an
@@ -82,7 +78,7 @@ func (e *Effective) keepCommon(other *Effective) (removed bool) {
 	}
 	before := len(e.Options)
 	e.Options = slices.DeleteFunc(e.Options, func(o Option) bool {
-		isBoot := o.Code == codeOfBootServer || o.Code == codeOfBootFile
+		isBoot := o.Code == opt4.TFTPServer || o.Code == opt4.BootFile
 		isCommon := slices.ContainsFunc(other.Options, func(p Option) bool {
 			return p.Code == o.Code && bytes.Equal(p.Data, o.Data)
 		})

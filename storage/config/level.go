@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"port67/internal/feature"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // The limits of a Config below feature level 3. Members at those levels refuse more.
@@ -119,7 +121,7 @@ var laterValues = []struct {
 			slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return slices.ContainsFunc(s.Reservations, later) })
 	}},
 	{feature.SentPreference, "preference in always-send6", func(c *Config) bool {
-		return c.anywhere(func(s *Settings) bool { return slices.Contains(s.AlwaysSend6, optionPreference6) })
+		return c.anywhere(func(s *Settings) bool { return slices.Contains(s.AlwaysSend6, opt6.Preference) })
 	}},
 	{feature.Templates, "a template as the value of an option", func(c *Config) bool {
 		return c.anywhere((*Settings).hasTemplate)
@@ -217,4 +219,4 @@ func valuesFirst(classes []*Class) []*Class {
 }
 
 // none reports whether o tells clients that there is no home agent (RFC 2132 §8.13).
-func (o Option) none() bool { return o.Code == optionHomeAgent && len(o.Data) == 0 }
+func (o Option) none() bool { return o.Code == opt4.HomeAgent && len(o.Data) == 0 }

@@ -10,6 +10,7 @@ import (
 	"port67/internal/feature"
 	"port67/storage/config/placeholder"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 	"port67/storage/option6"
 )
 
@@ -173,14 +174,10 @@ func (o *OptionValue) path(options string) string {
 	return options + "." + o.Name + "[" + strconv.Itoa(o.nth-1) + "]"
 }
 
-// OptionNonceCapable is the option with which clients and servers announce support for DHCPFORCERENEW with a
-// nonce (RFC 6704 §3.1.1).
-const OptionNonceCapable = 145
-
 // Unsendable returns why an option cannot be listed in always-send or, if never is true, in never-send. It
 // returns "" if the option can be listed.
 func Unsendable(code uint8, never bool) string {
-	if never && code == OptionNonceCapable {
+	if never && code == opt4.NonceCapable {
 		return ""
 	}
 	return RefusedOption(code)
@@ -216,7 +213,7 @@ func RefusedOption(code uint8) string {
 		return "is set by the server for clients that sent it"
 	case 82, 118:
 		return "belongs to the relay agent and is returned unchanged"
-	case 90, OptionNonceCapable:
+	case 90, opt4.NonceCapable:
 		return "is set by the server for clients that support FORCERENEW; add forcerenew-nonce-capable to " +
 			"never-send to suppress options 90 and 145"
 	}
@@ -300,7 +297,7 @@ func (v *validator) effectiveOption(levels []pathSettings, code uint8) (at strin
 func (v *validator) contradictions(p netip.Prefix, levels []pathSettings) {
 	is := func(o Option, a netip.Addr) bool { return string(o.Data) == string(a.AsSlice()) }
 	mask := address(uint64(^uint32(0)) << (32 - p.Bits()))
-	at, o := v.effectiveOption(levels, optionSubnetMask)
+	at, o := v.effectiveOption(levels, opt4.SubnetMask)
 	if at != "" && is(o, broadcast) {
 		return // A /32 mask isolates clients: they send everything through a router, which may be anywhere.
 	}
@@ -308,12 +305,12 @@ func (v *validator) contradictions(p netip.Prefix, levels []pathSettings) {
 		v.problem(at, "%s is not the mask of %s: remove the option, and clients get %s",
 			FormatValue(v.definitions, o), p, mask)
 	}
-	at, o = v.effectiveOption(levels, optionBroadcast)
+	at, o = v.effectiveOption(levels, opt4.Broadcast)
 	if last := LastAddr(p); at != "" && p.Bits() <= 30 && !is(o, last) && !is(o, p.Addr()) && !is(o, broadcast) {
 		v.problem(at, "%s is not the broadcast address of %s: remove the option, and clients get %s",
 			FormatValue(v.definitions, o), p, last)
 	}
-	at, o = v.effectiveOption(levels, optionRouters)
+	at, o = v.effectiveOption(levels, opt4.Routers)
 	for data := o.Data; len(data) >= 4; data = data[4:] {
 		a := netip.AddrFrom4([4]byte(data))
 		if a == LastAddr(p) && unusable(p, a) {
@@ -333,19 +330,6 @@ func (v *validator) onOneLink(p, q netip.Prefix) bool {
 	m, also := v.networkOf[q]
 	return p == q || in && also && n == m
 }
-
-// The options that the configuration interprets: subnet mask, routers and broadcast address (RFC 2132 §3.3,
-// §3.5, §5.3), home agents (§8.13), IPv6-only preferred (RFC 8925 §3.1), and classless routes (RFC 3442),
-// also under the code that old versions of Windows use.
-const (
-	optionSubnetMask      = 1
-	optionRouters         = 3
-	optionBroadcast       = 28
-	optionHomeAgent       = 68
-	optionV6OnlyPreferred = 108
-	optionRoutes          = 121
-	optionMSRoutes        = 249
-)
 
 var definitionKeys = []Entry[OptionDefinition]{
 	{

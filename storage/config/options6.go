@@ -6,14 +6,8 @@ import (
 	"strconv"
 
 	"port67/storage/option"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
-)
-
-// The DHCPv6 options with rules of their own.
-const (
-	optionPreference6 = 7
-	optionVendor6     = 17
-	optionFQDN6       = 39
 )
 
 // Option6 is a DHCPv6 option. Data holds its value in wire format, one element per option instance, because
@@ -112,7 +106,7 @@ func (o *EffectiveOptions6) under(s *Settings, wholeEnterprises bool) *Effective
 // options that inner does not have.
 func (o *EffectiveOptions6) leftOf(outer, inner Option6) [][]byte {
 	switch {
-	case outer.Code != optionVendor6:
+	case outer.Code != opt6.VendorOptions:
 		return nil
 	case o.wholeEnterprises:
 		return option6.OtherEnterprises(outer.Data, inner.Data)
@@ -187,14 +181,14 @@ func (v *validator) option6(at string, o Option6) (octets int) {
 // refusedAlways6 returns why an option cannot be in always-send6, or "" if it can. The preference and the
 // client's name are allowed, although their values come from other keys.
 func refusedAlways6(code uint16) string {
-	if code == optionPreference6 || code == optionFQDN6 {
+	if code == opt6.Preference || code == opt6.FQDN {
 		return ""
 	}
 	return option6.Refused(code)
 }
 
 // sendsName6 reports whether s sends DHCPv6 clients their names even if they send none.
-func (s *Settings) sendsName6() bool { return slices.Contains(s.AlwaysSend6, optionFQDN6) }
+func (s *Settings) sendsName6() bool { return slices.Contains(s.AlwaysSend6, opt6.FQDN) }
 
 // serverDUIDs checks the DUIDs of the servers that this cluster replaces.
 func (v *validator) serverDUIDs() {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"port67/internal/feature"
+	"port67/storage/option/opt4"
 )
 
 // Pool is a range of assignable addresses in a subnet, or of prefixes for the routers on the subnet's link.
@@ -138,8 +139,8 @@ func (v *validator) neighbours(path string, s *Subnet, inner *Effective) {
 			v.problem(path+".relays["+strconv.Itoa(i)+"]", inPool, a, j)
 		}
 	}
-	set := slices.ContainsFunc(s.Options, func(o Option) bool { return o.Code == optionRouters }) ||
-		slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Code == optionRouters })
+	set := slices.ContainsFunc(s.Options, func(o Option) bool { return o.Code == opt4.Routers }) ||
+		slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Code == opt4.Routers })
 	for _, a := range routersOf(inner) {
 		if j, ok := s.givenBy(a); ok && set {
 			v.problem(path+".options.routers", inPool, a, j)
@@ -169,9 +170,9 @@ func (s *Subnet) givenBy(a netip.Addr) (int, bool) {
 
 // routersOf returns the routers that are sent to clients of any class.
 func routersOf(e *Effective) []netip.Addr {
-	data, _ := e.Option(optionRouters)
+	data, _ := e.Option(opt4.Routers)
 	for _, o := range e.guarded {
-		if o.Code == optionRouters {
+		if o.Code == opt4.Routers {
 			data = append(slices.Clip(data), o.Data...)
 		}
 	}

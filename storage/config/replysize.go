@@ -3,6 +3,8 @@ package config
 import (
 	"net/netip"
 	"slices"
+
+	"port67/storage/option/opt4"
 )
 
 const (
@@ -64,7 +66,7 @@ type classOptions []placedOption
 func placed(path string, s *Settings) (out classOptions) {
 	const fieldMax = 127
 	if len(s.BootFile) > fieldMax {
-		out = append(out, placedOption{Option{Code: optionBootFile, Data: []byte(s.BootFile)}, path})
+		out = append(out, placedOption{Option{Code: opt4.BootFile, Data: []byte(s.BootFile)}, path})
 	}
 	for _, o := range s.Options {
 		out = append(out, placedOption{o, path})

@@ -13,6 +13,7 @@ import (
 	"port67/internal/humanize"
 	"port67/storage/lease"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 	"port67/storage/option6"
 )
 
@@ -134,12 +135,12 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 	v.bootp(path+".bootp", &s.BOOTP)
 	v.identity(path+".identity", &s.Identity)
 	v.options(path+".options", s.OptionValues(v.definitions), outer)
-	if _, ok := inner.Option(optionV6OnlyPreferred); s.IPv6Only != nil && *s.IPv6Only && !ok {
+	if _, ok := inner.Option(opt4.V6OnlyPreferred); s.IPv6Only != nil && *s.IPv6Only && !ok {
 		v.problem(path+".ipv6-only", "requires the option v6-only-preferred at this level or above: set the "+
 			"option, because it tells clients to do without IPv4 (RFC 8925 §3.1)")
 	}
 	checkCodes(v, path+".always-send", s.AlwaysSend, nil, v.definitions.Name, RefusedOption)
-	if i := slices.Index(s.AlwaysSend, optionV6OnlyPreferred); i >= 0 {
+	if i := slices.Index(s.AlwaysSend, opt4.V6OnlyPreferred); i >= 0 {
 		v.problem(path+".always-send["+strconv.Itoa(i)+"]", "v6-only-preferred may be sent only to clients that "+
 			"request it (RFC 8925 §3.3): remove it")
 	}
@@ -371,8 +372,8 @@ func (v *validator) option(at string, o Option, outer *Effective) int {
 	if len(o.Data) > optionOctetsMax {
 		v.problem(at, "%d octets: at most %d", len(o.Data), optionOctetsMax)
 	}
-	pxe := o.Code == optionVendorClass && bytes.HasPrefix(o.Data, []byte("PXEClient"))
-	if pxe && !v.config.sets(optionVendor) { // W-021
+	pxe := o.Code == opt4.VendorClass && bytes.HasPrefix(o.Data, []byte("PXEClient"))
+	if pxe && !v.config.sets(opt4.VendorOptions) { // W-021
 		v.problem(at, "PXEClient is set, but vendor-encapsulated-options is not set anywhere, so firmware would "+
 			"look for a boot server on port 4011: set that option, or remove this one")
 	}
@@ -562,12 +563,6 @@ func (o *OptionDefinition) words() string {
 func FormatValue(d *option.Definitions, o Option) string {
 	return option.Format(d.Value(d.ByCode(o.Code), o.Data, o.Space))
 }
-
-// The options that tell firmware that there is a boot server, and where it is (RFC 2132 §9.13, §8.4).
-const (
-	optionVendorClass = 60
-	optionVendor      = 43
-)
 
 // sets reports whether any level of c sets the option code, even if only for certain classes. Global
 // reservations are skipped, because release 0.1.0 skips them and Apply must decide as its nodes do: see

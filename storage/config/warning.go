@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"port67/internal/humanize"
+	"port67/storage/option/opt4"
 )
 
 // Warnings returns the settings of c that are valid but probably unintended, each with its path and
@@ -46,7 +47,7 @@ func (c *Config) WarningsExcept(withheld func(netip.Addr) bool) []Problem {
 // first. Clients that use option 121 ignore option 3 (RFC 3442), so without a default route they reach only
 // the listed networks.
 func (v *validator) routes(_ netip.Prefix, levels []pathSettings) {
-	_, routers := v.effectiveOption(levels, optionRouters)
+	_, routers := v.effectiveOption(levels, opt4.Routers)
 	if len(routers.Data) < 4 {
 		return
 	}
@@ -55,7 +56,7 @@ func (v *validator) routes(_ netip.Prefix, levels []pathSettings) {
 		override(&adds, l.AddDefaultTo121)
 	}
 	first := netip.AddrFrom4([4]byte(routers.Data))
-	for _, code := range []uint8{optionRoutes, optionMSRoutes} {
+	for _, code := range []uint8{opt4.Routes, opt4.MSRoutes} {
 		at, o := v.effectiveOption(levels, code)
 		switch {
 		case at == "" || HasDefaultRoute(o.Data):

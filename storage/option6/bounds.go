@@ -3,14 +3,8 @@ package option6
 import (
 	"encoding/binary"
 	"fmt"
-)
 
-// The options whose values have bounds.
-const (
-	codeRefreshTime = 32
-	codeNTPServer   = 56
-	codeSolMaxRT    = 82
-	codeInfMaxRT    = 83
+	"port67/storage/option/opt6"
 )
 
 // Ignored returns why clients do not use the value of one option as it is, with the remedy. It returns "" for
@@ -24,9 +18,9 @@ func Ignored(code uint16, data []byte) string {
 		return ""
 	}
 	switch seconds := binary.BigEndian.Uint32(data); {
-	case code == codeRefreshTime && seconds < 600:
+	case code == opt6.RefreshTime && seconds < 600:
 		return fmt.Sprintf("clients use 600 s instead of %d s (%s): use at least 600", seconds, ByCode(code).RFC)
-	case (code == codeSolMaxRT || code == codeInfMaxRT) && (seconds < 60 || seconds > 86400):
+	case (code == opt6.SolMaxRT || code == opt6.InfMaxRT) && (seconds < 60 || seconds > 86400):
 		return fmt.Sprintf("clients ignore %d s (%s): use a value from 60 to 86400", seconds, ByCode(code).RFC)
 	}
 	return ""
@@ -36,7 +30,7 @@ func Ignored(code uint16, data []byte) string {
 // option (RFC 5908 §4). All other values, including malformed values, stay whole. The result shares data.
 func Instances(code uint16, data []byte) [][]byte {
 	const head, lastSource = 4, 3
-	if code != codeNTPServer || len(data) == 0 {
+	if code != opt6.NTPServer || len(data) == 0 {
 		return [][]byte{data}
 	}
 	var out [][]byte

@@ -6,17 +6,13 @@ import (
 	"strings"
 
 	"port67/ops/importer"
+	"port67/storage/option/opt4"
 )
 
 // The options that concern network boot. The boot server is not sent as an option, and its code is also the
 // slot of dhcp-boot, because the option applies only to clients without a dhcp-boot.
 const (
-	optionRootPath    = 17
-	optionServerName  = 66
-	optionBootFile    = 67
-	optionBootURL6    = 59
-	optionTFTPServers = 150
-	bootSlot          = 255
+	bootSlot = 255
 )
 
 // bootKeys are the fields of a dhcp-boot in Kea's format. A set of fields has bit i for bootKeys[i].
@@ -51,7 +47,7 @@ func (o *opt) fields() (set uint8) {
 func (t *translator) defaultBootServer() {
 	at := t.tftp.enabled
 	for _, o := range t.opts {
-		if at.Line == 0 && slices.Contains([]uint16{bootSlot, optionServerName, optionBootFile}, o.slot()) {
+		if at.Line == 0 && slices.Contains([]uint16{bootSlot, opt4.TFTPServer, opt4.BootFile}, o.slot()) {
 			at = o.Place
 		}
 	}
@@ -64,7 +60,7 @@ func (t *translator) defaultBootServer() {
 // reportTwoBootFiles reports that a client can have both a dhcp-boot and the option for the boot file.
 func (t *translator) reportTwoBootFiles() {
 	i := slices.IndexFunc(t.opts, func(o *opt) bool { return o.used && o.boot != nil && o.boot[0] != "" })
-	if i >= 0 && slices.ContainsFunc(t.opts, func(o *opt) bool { return o.used && o.slot() == optionBootFile }) {
+	if i >= 0 && slices.ContainsFunc(t.opts, func(o *opt) bool { return o.used && o.slot() == opt4.BootFile }) {
 		t.Say(t.opts[i].Place, importer.Changed, "if a dhcp-boot and the option bootfile-name apply to the same "+
 			"client, dnsmasq sends both names; here the first is in the file field, and the second in the option",
 			"keep only one of them for each client")

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"port67/ops/importer"
 	"port67/storage/config"
+	"port67/storage/option/opt6"
 )
 
 // hostsLine is the key for the lines of a file in the format of /etc/hosts.
@@ -70,7 +70,7 @@ func (t *translator) addNames(list []string) {
 func (t *translator) sendNames6(c *config.Config) {
 	named := func(h *host) bool { return h.name != "" && (len(h.addresses6) > 0 || h.roams()) }
 	if c.HasIPv6() && slices.ContainsFunc(t.hosts, named) {
-		c.AlwaysSend6 = append(c.AlwaysSend6, importer.OptionClientFQDN6)
+		c.AlwaysSend6 = append(c.AlwaysSend6, opt6.FQDN)
 		slices.Sort(c.AlwaysSend6)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"port67/ops/importer"
+	"port67/storage/option/opt4"
 )
 
 // option reads a dhcp-option.
@@ -18,7 +19,7 @@ func (t *translator) option(l *line) {
 		return
 	}
 	o, err := t.optionOf(l, false)
-	if o.slot() == optionBootFile && (len(o.octets) > 0 || err != nil) {
+	if o.slot() == opt4.BootFile && (len(o.octets) > 0 || err != nil) {
 		t.Had(importer.BootFile, l.Place, false)
 	}
 	if err != nil {
@@ -215,9 +216,9 @@ func (t *translator) value(l level, c choice, lines []*opt) {
 		copy(octets[i:], l.own.AsSlice())
 	}
 	switch slot := c.slot(); {
-	case slot == optionServerName || slot == optionBootFile:
+	case slot == opt4.TFTPServer || slot == opt4.BootFile:
 		t.staysWithDnsmasq(c.Place, string(octets))
-	case slot == optionTFTPServers:
+	case slot == opt4.TFTPAddresses:
 		for four := range slices.Chunk(octets, 4) {
 			a, _ := netip.AddrFromSlice(four)
 			t.staysWithDnsmasq(c.Place, a.String())

@@ -10,20 +10,16 @@ import (
 	"strings"
 
 	"port67/ops/importer"
+	"port67/storage/option/opt6"
 )
 
 // optionNames6 holds the names that can follow option6:.
 var optionNames6 = map[string]uint16{
-	"vendor-opts": 17, "sip-server-domain": 21, "sip-server": 22, "dns-server": optionDNS6, "domain-search": 24,
+	"vendor-opts": 17, "sip-server-domain": 21, "sip-server": 22, "dns-server": opt6.DNSServers, "domain-search": 24,
 	"nis-server": 27, "nis+-server": 28, "nis-domain": 29, "nis+-domain": 30, "sntp-server": 31,
-	"information-refresh-time": 32, "posix-timezone": 41, "tzdb-timezone": 42, "ntp-server": optionNTP6,
+	"information-refresh-time": 32, "posix-timezone": 41, "tzdb-timezone": 42, "ntp-server": opt6.NTPServer,
 	"bootfile-url": 59, "bootfile-param": 60,
 }
-
-const (
-	optionDNS6 = 23
-	optionNTP6 = 56
-)
 
 // option6 reads a dhcp-option for DHCPv6.
 func (t *translator) option6(l *line) {
@@ -47,7 +43,7 @@ func (t *translator) option6(l *line) {
 	default:
 		o.value = strings.Join(list[1:], ",")
 		t.opts6 = append(t.opts6, o)
-		if o.code6 == optionBootURL6 && o.value != "" {
+		if o.code6 == opt6.BootFileURL && o.value != "" {
 			t.Had(importer.BootFile, l.Place, false)
 		}
 	}
@@ -61,10 +57,10 @@ func (t *translator) options6(v *importer.Value, s *subnet, g *tags6) {
 	}
 	hasDNS := false
 	for _, slot := range g.index.slots(append([]string{""}, l.tags...)...) {
-		hasDNS = t.slot6(l, s, g, slot) && slot == optionDNS6 || hasDNS
+		hasDNS = t.slot6(l, s, g, slot) && slot == opt6.DNSServers || hasDNS
 	}
 	if t.port == "53" && !hasDNS {
-		t.addOwnAddress(v, s, optionDNS6, "DNS server", l.own)
+		t.addOwnAddress(v, s, opt6.DNSServers, "DNS server", l.own)
 	}
 }
 
@@ -119,7 +115,7 @@ func (t *translator) value6(l level, o *opt, guard string) {
 	case len(octets) == 0:
 		t.Say(o.Place, importer.Imported, "the option is not sent", "")
 	default:
-		if o.code6 == optionBootURL6 {
+		if o.code6 == opt6.BootFileURL {
 			t.staysWithDnsmasq(o.Place, string(octets))
 		}
 		v := optionValue(o.Place, o.code6, octets)
@@ -191,13 +187,13 @@ func (o *opt) appendItem(b []byte, w string, own netip.Addr) ([]byte, error) {
 	case isAddress && a.IsMulticast():
 		kind = 2
 	case isAddress:
-	case slices.Contains([]uint16{21, 24, 29, 30, optionNTP6}, o.code6):
+	case slices.Contains([]uint16{21, 24, 29, 30, opt6.NTPServer}, o.code6):
 		item, err = appendName(nil, w)
 		kind = 3
 	default:
 		err = fmt.Errorf("%.60q is not an IPv6 address", w)
 	}
-	if o.code6 == optionNTP6 {
+	if o.code6 == opt6.NTPServer {
 		return counted(append(b, 0, kind), item), err
 	}
 	return append(b, item...), err

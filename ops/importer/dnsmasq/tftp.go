@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"port67/ops/importer"
+	"port67/storage/option/opt4"
 )
 
 // tftpServer describes the TFTP server of dnsmasq.
@@ -25,7 +26,7 @@ func isTFTP(key string) bool {
 // obstacle returns why the nodes would deliver other files than dnsmasq does with a line, or "".
 func (t *translator) obstacle(l *line) string {
 	localRoot := func(o *opt) bool {
-		return o.code == optionRootPath && o.vendor == "" && o.inside == 0 && bytes.HasPrefix(o.octets, []byte("/"))
+		return o.code == opt4.RootPath && o.vendor == "" && o.inside == 0 && bytes.HasPrefix(o.octets, []byte("/"))
 	}
 	switch {
 	case l.key == "tftp-unique-root":

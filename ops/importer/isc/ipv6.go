@@ -13,6 +13,7 @@ import (
 
 	"port67/ops/importer"
 	"port67/storage/config"
+	"port67/storage/option/opt6"
 )
 
 // This file handles dhcpd -6. It has its own configuration file, in which DHCPv6 options belong to the space
@@ -198,7 +199,7 @@ func (t *translator) option6(k *statement, space string, f optionForm, obj *impo
 // none itself, as from dhcpd.
 func sendName6(k *statement, reservation *importer.Value) {
 	reservation.Set("hostname", importer.NewText(k.Place, strings.TrimSuffix(hostname(k), ".")))
-	reservation.Add("option-data", alwaysSent(k.Place, importer.OptionClientFQDN6))
+	reservation.Add("option-data", alwaysSent(k.Place, opt6.FQDN))
 }
 
 // parameter6 translates a parameter that only dhcpd -6 has, or that it ignores. It returns false for other

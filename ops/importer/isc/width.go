@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"port67/ops/importer"
+	"port67/storage/option/opt4"
 )
 
 // A space of dhcpd chooses the widths of its codes and lengths. Sub-options here have the widths of their
@@ -17,9 +18,6 @@ import (
 
 // widths holds the number of octets in the code and in the length of an option.
 type widths struct{ code, length int }
-
-// optionEnterprises is the option that has sub-options for each enterprise (RFC 3925 §4).
-const optionEnterprises = 125
 
 // declareSpaces reads the declarations of spaces, and finds those whose codes are enterprise numbers.
 func (t *translator) declareSpaces(list []*statement) {
@@ -39,7 +37,7 @@ func (t *translator) declareSpaces(list []*statement) {
 			t.taken(k)
 		}
 		inner := strings.ToLower(k.word(6).text)
-		if defines(k) && k.word(3).text == strconv.Itoa(optionEnterprises) && k.word(5).is("encapsulate") &&
+		if defines(k) && k.word(3).text == strconv.Itoa(opt4.EnterpriseOptions) && k.word(5).is("encapsulate") &&
 			!strings.Contains(k.word(1).text, ".") && t.options.widths[inner] == (widths{4, 1}) {
 			t.options.byEnterprise[inner] = true
 		}

@@ -9,6 +9,7 @@ import (
 	"port67/ops/importer"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // This file translates DNS updates: the settings in Dhcp4 and Dhcp6, and DhcpDdns, the configuration of
@@ -206,7 +207,7 @@ func (t *translator) unaskedNames(subnet *node, s *settings) {
 	}
 	mode := inherited(subnet, "ddns-replace-client-name")
 	if mode != nil && (mode.text == "always" || mode.text == "when-not-present") {
-		s.always(id6(importer.OptionClientFQDN6))
+		s.always(id6(opt6.FQDN))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"port67/internal/humanize"
 	"port67/ops/importer/kea/expression"
 	"port67/storage/config"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
 )
 
@@ -280,9 +281,9 @@ func (t *translator) afterClasses(o guardedOption) []guardedOption {
 				continue
 			}
 			next = append(next, rest)
-			if part.id() == id6(optionVendor6) && !reflect.DeepEqual(part.six, rest.six) {
+			if part.id() == id6(opt6.VendorOptions) && !reflect.DeepEqual(part.six, rest.six) {
 				shared := option6.OtherSubOptions(part.six.Data, rest.six.Data)
-				part.six = &config.Option6{Code: optionVendor6, Data: shared}
+				part.six = &config.Option6{Code: opt6.VendorOptions, Data: shared}
 				next = append(next, part)
 			}
 		}
@@ -294,11 +295,11 @@ func (t *translator) afterClasses(o guardedOption) []guardedOption {
 // yieldsTo reports whether s replaces the whole value of g. It removes the sub-options of option 17 that
 // s sets from g, because Kea looks up each of them separately.
 func (g *guardedOption) yieldsTo(s *settings) bool {
-	if g.id() != id6(optionVendor6) {
+	if g.id() != id6(opt6.VendorOptions) {
 		return s.has(g.id())
 	}
 	for _, o := range s.Options6 {
-		if o.Code == optionVendor6 {
+		if o.Code == opt6.VendorOptions {
 			g.six = &config.Option6{Code: o.Code, Data: option6.OtherSubOptions(g.six.Data, o.Data)}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"port67/internal/textfile"
 	"port67/ops/importer"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // The columns of a memfile, in order. Files of older releases have fewer columns, but always include
@@ -368,7 +369,7 @@ func relayInfo6(agents []*node) []byte {
 			value := options[:size]
 			options = options[size:]
 			sub := relayOptions[code]
-			if code == optionRemoteID6 && len(value) >= 4 {
+			if code == opt6.RemoteID && len(value) >= 4 {
 				value = value[4:] // Skip the enterprise number.
 			}
 			if sub != 0 && !said[code] && len(value) > 0 && len(value) <= 255 {
@@ -380,8 +381,6 @@ func relayInfo6(agents []*node) []byte {
 	return out
 }
 
-const optionRemoteID6 = 37
-
 // relayOptions maps DHCPv6 relay options to sub-options of option 82: interface-id, remote-id, subscriber-id
 // and relay-id.
-var relayOptions = map[uint16]byte{18: 1, optionRemoteID6: 2, 38: 6, 53: 12}
+var relayOptions = map[uint16]byte{18: 1, opt6.RemoteID: 2, 38: 6, 53: 12}

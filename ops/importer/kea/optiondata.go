@@ -13,6 +13,7 @@ import (
 	"port67/ops/importer"
 	"port67/storage/config"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 	"port67/storage/option6"
 )
 
@@ -39,8 +40,7 @@ var (
 )
 
 const (
-	lastClassic      = 76
-	optionAutoConfig = 116 // a number in Kea, and a boolean here
+	lastClassic = 76
 )
 
 // Split returns the entries for the options of s, and the settings that these entries do not express.
@@ -129,7 +129,7 @@ func (o OptionData) csv(def option.Def, form optionForm, data []byte) (string, b
 	for i, f := range fields {
 		on, _ := option.ParseBool(f)
 		switch kind := def.Type.Fields[min(i, len(def.Type.Fields)-1)].Kind; {
-		case def.Code == optionAutoConfig:
+		case def.Code == opt4.AutoConfigure:
 			fields[i] = fmt.Sprint(data[0])
 		case kind == option.Bool:
 			fields[i] = fmt.Sprint(on)

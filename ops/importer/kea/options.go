@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/ops/importer"
 	"port67/storage/config"
 	"port67/storage/option"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
 )
 
@@ -80,7 +80,7 @@ func (t *translator) lastOfEach(data []optionEntry) []optionEntry {
 		}
 	}
 	return slices.DeleteFunc(data, func(d optionEntry) bool {
-		if t.ipv6 && d.in == dhcp6Space && d.code == optionVendor6 || !t.ipv6 && d.namesEnterprise() {
+		if t.ipv6 && d.in == dhcp6Space && d.code == opt6.VendorOptions || !t.ipv6 && d.namesEnterprise() {
 			return false // The option occurs once per enterprise.
 		}
 		again := len(d.classes) == 0 && last[optionRef{d.in, d.code}] != d.at
@@ -287,10 +287,10 @@ func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 		t.omit(n, fmt.Sprintf("code %d is not in the range 1 to %d", d.code, most), "")
 		return d, false
 	}
-	if t.ipv6 && d.code == importer.OptionClientFQDN6 && t.alwaysSent(n, &d, s) { // The server sets its value.
+	if t.ipv6 && d.code == opt6.FQDN && t.alwaysSent(n, &d, s) { // The server sets its value.
 		return d, false
 	}
-	if d.in == t.space() && t.ipv6 && d.code != optionPreference6 && d.code != optionUnicast6 {
+	if d.in == t.space() && t.ipv6 && d.code != opt6.Preference && d.code != opt6.Unicast {
 		if why := option6.Refused(uint16(d.code)); why != "" {
 			t.omit(n, fmt.Sprintf("option %d %s", d.code, why), "")
 			return d, false
@@ -310,7 +310,7 @@ func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 			"set never-send in the class")
 		return d, false
 	}
-	if d.in != t.space() || t.ipv6 && (d.code == optionPreference6 || d.code == optionUnicast6) {
+	if d.in != t.space() || t.ipv6 && (d.code == opt6.Preference || d.code == opt6.Unicast) {
 		if never != nil && *never {
 			t.taken(n)
 			return d, false
@@ -340,11 +340,11 @@ func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 func (t *translator) alwaysInside(s *settings, d *optionEntry) {
 	switch _, vendor := enterpriseOf(d.in); {
 	case vendor && t.ipv6:
-		s.always(id6(optionVendor6))
+		s.always(id6(opt6.VendorOptions))
 	case vendor:
 		s.always(id4(125))
-	case d.in == dhcp6Space && d.code == optionPreference6 && len(d.classes) == 0:
-		s.always(id6(optionPreference6))
+	case d.in == dhcp6Space && d.code == opt6.Preference && len(d.classes) == 0:
+		s.always(id6(opt6.Preference))
 	}
 }
 

@@ -9,17 +9,8 @@ import (
 	"strings"
 
 	"port67/storage/config"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
-)
-
-// DHCPv6 options that need special treatment.
-const (
-	optionPreference6 = 7
-	optionUnicast6    = 12
-	optionVendor6     = 17
-	optionNIS6        = 29
-	optionNISP6       = 30
-	optionCivic6      = 36
 )
 
 // encapsulated6 maps the code of an option to the space of the options that it encapsulates.
@@ -73,11 +64,11 @@ var vendorNames6 = map[string]string{"config-file": "configuration-file"}
 func standardForm6(def option6.Def) optionForm {
 	f := formOf(def.Name, def.Type)
 	switch inner := encapsulated6[def.Code]; {
-	case def.Code == optionVendor6:
+	case def.Code == opt6.VendorOptions:
 		f.fields = []string{"uint32"}
-	case def.Code == optionCivic6:
+	case def.Code == opt6.Civic:
 		f.fields = []string{"uint8", "uint16", "binary"}
-	case def.Code == optionNIS6 || def.Code == optionNISP6:
+	case def.Code == opt6.NISDomain || def.Code == opt6.NISPDomain:
 		f.array = true // Kea sends all the names.
 	case inner != "":
 		f.fields, f.encapsulates = []string{"empty"}, inner
@@ -126,7 +117,7 @@ func (t *translator) setOption6(s *settings, d *optionEntry, data []optionEntry)
 		return
 	}
 	in := d.form.encapsulates
-	if code == optionVendor6 && len(d.octets) == 4 {
+	if code == opt6.VendorOptions && len(d.octets) == 4 {
 		in = enterprisePrefix + strconv.FormatUint(uint64(binary.BigEndian.Uint32(d.octets)), 10)
 	}
 	value := append(slices.Clone(d.octets), t.suboptions(in, data, 0).octets()...)
@@ -157,7 +148,7 @@ func (s *settings) add6(code uint16, value []byte) {
 		return
 	}
 	s.Options6[i].Data = append(s.Options6[i].Data, value)
-	if code == optionVendor6 {
+	if code == opt6.VendorOptions {
 		slices.SortFunc(s.Options6[i].Data, bytes.Compare) // Sort by enterprise number.
 	}
 }
@@ -167,11 +158,11 @@ func (t *translator) instead6(s *settings, d *optionEntry) bool {
 	switch {
 	case len(d.classes) > 0:
 		return false
-	case d.code == optionPreference6 && len(d.octets) == 1:
+	case d.code == opt6.Preference && len(d.octets) == 1:
 		s.Preference = &d.octets[0]
 		s.note("preference", d.at)
 		t.changed(d.at, fmt.Sprintf("converted to preference: %d", d.octets[0]), "")
-	case d.code == optionUnicast6 && len(d.octets) == 16:
+	case d.code == opt6.Unicast && len(d.octets) == 16:
 		s.Unicast = config.UnicastAnswer
 		s.note("unicast", d.at)
 		t.changed(d.at,
@@ -205,8 +196,8 @@ func (t *translator) suboptionAlone6(s *settings, d *optionEntry, data []optionE
 		return
 	}
 	value := binary.BigEndian.AppendUint32(nil, enterprise)
-	s.add6(optionVendor6, append(value, t.suboptions(d.in, data, 0).octets()...))
-	s.note(id6(optionVendor6).key(), d.at)
+	s.add6(opt6.VendorOptions, append(value, t.suboptions(d.in, data, 0).octets()...))
+	s.note(id6(opt6.VendorOptions).key(), d.at)
 }
 
 // setting6 removes a setting from s if key names a setting that is specific to DHCPv6.

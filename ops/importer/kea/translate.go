@@ -10,6 +10,7 @@ import (
 	"port67/ops/importer"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // root translates the whole file. Classes and definitions are translated before the parts that depend on
@@ -72,14 +73,11 @@ func (t *translator) root(file, obj *node) {
 	}
 }
 
-// optionV6Only tells DHCPv4 clients to operate without IPv4 (RFC 8925).
-const optionV6Only = 108
-
 // ipv6Only turns on ipv6-only where Kea offers no address to clients that request option 108: if the option
 // is set in a subnet or shared network. A subnet that admits all clients decides for its shared network.
 func (t *translator) ipv6Only() {
 	find := func(s *settings) int {
-		return slices.IndexFunc(s.Options, func(o config.Option) bool { return o.Code == optionV6Only })
+		return slices.IndexFunc(s.Options, func(o config.Option) bool { return o.Code == opt4.V6OnlyPreferred })
 	}
 	turnOn := func(s *settings, at *node, where string) {
 		s.IPv6Only = new(true)

@@ -28,6 +28,7 @@ import (
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 )
 
 // Offsets of the fields of a message (RFC 2131 §2), and minimum message sizes.
@@ -36,20 +37,6 @@ const (
 	giaddrAt  = 24
 	packetMin = 240
 	bootpSize = 300
-)
-
-// The options that a request can describe (RFC 2132, RFC 3004, RFC 4578, RFC 3046).
-const (
-	optionHostname     = 12
-	optionAsked        = 50
-	optionType         = 53
-	optionServer       = 54
-	optionRequested    = 55
-	optionVendorClass  = 60
-	optionClientID     = 61
-	optionUserClass    = 77
-	optionRelayInfo    = 82
-	optionArchitecture = 93
 )
 
 // draft is a message under construction.
@@ -87,8 +74,8 @@ func (d *messageBuilder) message(ciaddr netip.Addr) ([]byte, error) {
 		field, text string
 		code        uint8
 	}{
-		{"requested_address", cmp.Or(req.GetRequestedAddress(), req.GetAsked()), optionAsked},
-		{"server_id", req.GetServerId(), optionServer},
+		{"requested_address", cmp.Or(req.GetRequestedAddress(), req.GetAsked()), opt4.RequestedAddress},
+		{"server_id", req.GetServerId(), opt4.ServerID},
 	} {
 		addr, err := d.optionalAddr(a.field, a.text)
 		if err != nil {
@@ -98,22 +85,22 @@ func (d *messageBuilder) message(ciaddr netip.Addr) ([]byte, error) {
 		}
 	}
 	if s := req.GetHostname(); s != "" {
-		m.Options.Append(optionHostname, []byte(s))
+		m.Options.Append(opt4.Hostname, []byte(s))
 	}
 	if s := req.GetVendorClass(); s != "" {
-		m.Options.Append(optionVendorClass, []byte(s))
+		m.Options.Append(opt4.VendorClass, []byte(s))
 	}
 	if s := req.GetUserClass(); s != "" {
-		m.Options.Append(optionUserClass, []byte(s))
+		m.Options.Append(opt4.UserClass, []byte(s))
 	}
 	if req.Architecture != nil {
-		m.Options.Append(optionArchitecture, binary.BigEndian.AppendUint16(nil, uint16(req.GetArchitecture())))
+		m.Options.Append(opt4.Architecture, binary.BigEndian.AppendUint16(nil, uint16(req.GetArchitecture())))
 	}
 	d.others(m)
 	agent, err := d.agent()
 	m.fail(err)
 	if info := agent.Info4(); len(info) > 0 {
-		m.Options.Append(optionRelayInfo, info)
+		m.Options.Append(opt4.RelayInfo, info)
 	}
 	d.inherit(m)
 	b := rehearsal.Encode4(&m.Query)
@@ -137,7 +124,7 @@ func (d *messageBuilder) client(m *draft) {
 			m.fail(api.ErrField("client_id", "%v", err))
 			return
 		}
-		m.Options.Append(optionClientID, id)
+		m.Options.Append(opt4.ClientID, id)
 	}
 	if d.req.GetHardware() == "" && d.req.GetClientId() == "" {
 		m.fail(api.ErrField("hardware", "missing: the client is not identified: give its hardware address, its "+
@@ -176,11 +163,11 @@ func hardwareOf(text string) ([]byte, error) {
 func (d *messageBuilder) kind(m *draft) {
 	switch word := strings.ToLower(d.req.GetMessage()); word {
 	case "", "discover":
-		m.Options.Append(optionType, []byte{byte(dhcp4.Discover)})
+		m.Options.Append(opt4.MessageType, []byte{byte(dhcp4.Discover)})
 	case "request":
-		m.Options.Append(optionType, []byte{byte(dhcp4.Request)})
+		m.Options.Append(opt4.MessageType, []byte{byte(dhcp4.Request)})
 	case "inform":
-		m.Options.Append(optionType, []byte{byte(dhcp4.Inform)})
+		m.Options.Append(opt4.MessageType, []byte{byte(dhcp4.Inform)})
 	case "bootp":
 	default:
 		m.fail(api.ErrField("message", "%s: use one of discover, request, inform, bootp", word))
@@ -213,7 +200,7 @@ func (d *messageBuilder) others(m *draft) {
 		list = append(list, def.Code)
 	}
 	if len(list) > 0 {
-		m.Options.Append(optionRequested, list)
+		m.Options.Append(opt4.ParameterList, list)
 	}
 }
 
@@ -443,16 +430,16 @@ func (d *messageBuilder) inherit(m *draft) {
 		m.HType, m.HLen, m.CHAddr = q.HType, q.HLen, q.CHAddr
 		m.Flags |= q.Flags
 		for _, o := range q.Options.All() {
-			if !m.has(o.Code) && o.Code != optionType && o.Code != optionServer && o.Code != optionAsked {
+			if !m.has(o.Code) && o.Code != opt4.MessageType && o.Code != opt4.ServerID && o.Code != opt4.RequestedAddress {
 				m.Options.Append(o.Code, o.Data)
 			}
 		}
 	}
-	if len(d.clientID) > 0 && !m.has(optionClientID) {
-		m.Options.Append(optionClientID, d.clientID)
+	if len(d.clientID) > 0 && !m.has(opt4.ClientID) {
+		m.Options.Append(opt4.ClientID, d.clientID)
 	}
-	if len(d.agentInfo) > 0 && !m.has(optionRelayInfo) && d.giaddr.IsValid() {
-		m.Options.Append(optionRelayInfo, d.agentInfo)
+	if len(d.agentInfo) > 0 && !m.has(opt4.RelayInfo) && d.giaddr.IsValid() {
+		m.Options.Append(opt4.RelayInfo, d.agentInfo)
 	}
 }
 

@@ -28,6 +28,7 @@ import (
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 )
 
 // Packet holds the parts of a client's message that expressions can read.
@@ -59,13 +60,13 @@ func (p *Packet) hardware() []byte {
 	if p.IPv6 != nil {
 		return []byte(lease.GUIDOf(lease.DUIDKey(p.IPv6().DUID), ""))
 	}
-	id, _ := p.get(optClientID)
+	id, _ := p.get(opt4.ClientID)
 	return []byte(lease.GUIDOf(lease.ClientIDKey(id), ""))
 }
 
 // get returns the value of an option and whether it is present.
 func (p *Packet) get(code uint8) ([]byte, bool) {
-	if code == optRelayInfo {
+	if code == opt4.RelayInfo {
 		return p.RelayInfo, len(p.RelayInfo) > 0
 	}
 	return p.Options.Get(code)

@@ -10,6 +10,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	"port67/storage/option"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
 )
 
@@ -31,18 +32,6 @@ type Relay6 struct {
 
 // Options6 iterates over the options of a message or relay agent in order. nil means no options.
 type Options6 iter.Seq2[uint16, []byte]
-
-// The DHCPv6 options that have their own fields or functions in expressions, or a special format.
-const (
-	optUserClass6    = 15
-	optVendorClass6  = 16
-	optVendorInfo6   = 17
-	optInterfaceID6  = 18
-	optRemoteID6     = 37
-	optSubscriberID6 = 38
-	optRelayID6      = 53
-	optLinkLayer6    = 79
-)
 
 // get returns the value of the first option with that code, and whether there is one.
 func (o Options6) get(code uint16) ([]byte, bool) {
@@ -70,7 +59,7 @@ func (o Options6) option(def option6.Def) ref.Val {
 	if len(all) == 0 {
 		return types.NullValue
 	}
-	if def.Code == optUserClass6 { // A string or a list, as in DHCPv4.
+	if def.Code == opt6.UserClass { // A string or a list, as in DHCPv4.
 		var list []string
 		for one, rest := first16(all[0]); one != nil; one, rest = first16(rest) {
 			list = append(list, textOf(one))

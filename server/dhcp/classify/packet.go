@@ -8,6 +8,8 @@ import (
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
+
+	"port67/storage/option/opt4"
 )
 
 // The types of pkt and relay in expressions.
@@ -168,7 +170,7 @@ func relayFieldOf(name string) packetField {
 		return packetField{}
 	}
 	return packetField{types.BytesType, func(p *Packet) ref.Val {
-		b, _ := p.sub(optRelayInfo, code)
+		b, _ := p.sub(opt4.RelayInfo, code)
 		return types.Bytes(b)
 	}}
 }

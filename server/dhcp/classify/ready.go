@@ -6,17 +6,7 @@ import (
 	"slices"
 
 	"port67/storage/config"
-)
-
-// The options that the ready-made classes read.
-const (
-	optVendorClass  = 60
-	optClientID     = 61
-	optUserClass    = 77
-	optRelayInfo    = 82
-	optClientSystem = 93 // RFC 4578 §2.1
-	optVendorInfo   = 125
-	optEtherboot    = 175
+	"port67/storage/option/opt4"
 )
 
 // htypeEthernet is the hardware type of addresses that have a locally administered bit.
@@ -46,7 +36,7 @@ func readyMade(name string, p *Packet, known bool) bool {
 	case config.HTTPClient:
 		return p.vendor("HTTPClient") || p.boots("", 15, 16, 17, 18, 19)
 	case config.IPXE:
-		_, etherboot := p.get(optEtherboot)
+		_, etherboot := p.get(opt4.Etherboot)
 		return etherboot || slices.Contains(p.userClasses(), "iPXE")
 	case config.RandomMAC:
 		return p.HType == htypeEthernet && len(p.CHAddr) == 6 && p.CHAddr[0]&0x03 == 0x02
@@ -56,13 +46,13 @@ func readyMade(name string, p *Packet, known bool) bool {
 
 // vendor reports whether the vendor class begins with prefix.
 func (p *Packet) vendor(prefix string) bool {
-	b, _ := p.get(optVendorClass)
+	b, _ := p.get(opt4.VendorClass)
 	return bytes.HasPrefix(b, []byte(prefix))
 }
 
 // boots reports whether the vendor class begins with prefix and option 93 lists any of the architectures.
 func (p *Packet) boots(prefix string, architectures ...uint16) bool {
-	b, _ := p.get(optClientSystem)
+	b, _ := p.get(opt4.Architecture)
 	for ; len(b) >= 2; b = b[2:] {
 		if slices.Contains(architectures, binary.BigEndian.Uint16(b)) {
 			return p.vendor(prefix)
@@ -74,7 +64,7 @@ func (p *Packet) boots(prefix string, architectures ...uint16) bool {
 // userClasses returns the classes in option 77: a list according to RFC 3004 §4, or else the whole value as
 // one class, as many clients send it.
 func (p *Packet) userClasses() []string {
-	b, _ := p.get(optUserClass)
+	b, _ := p.get(opt4.UserClass)
 	if len(b) == 0 {
 		return nil
 	}

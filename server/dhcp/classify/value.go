@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 )
 
 // option returns the value of an option with its type from d, or null if it is absent. Options with
@@ -21,7 +22,7 @@ func (p *Packet) option(d *option.Definitions, def option.Def) ref.Val {
 	if !ok {
 		return types.NullValue
 	}
-	if def.Code == optUserClass {
+	if def.Code == opt4.UserClass {
 		// RFC 3004 specifies a list, but most clients send a plain string. Expressions work with both.
 		list := p.userClasses()
 		if len(list) == 1 {
@@ -86,14 +87,13 @@ func scalarOf(k option.Kind, text string) ref.Val {
 // length. In option 43, 0 is padding and 255 ends the list (RFC 2132 §8.4); elsewhere both are ordinary codes
 // (RFC 3046 §2.0).
 func (p *Packet) sub(option, code uint8) ([]byte, bool) {
-	const vendorOptions = 43
 	data, _ := p.get(option)
 	for len(data) > 0 {
-		if option == vendorOptions && data[0] == 0 {
+		if option == opt4.VendorOptions && data[0] == 0 {
 			data = data[1:]
 			continue
 		}
-		if option == vendorOptions && data[0] == 255 || len(data) < 2 || len(data) < 2+int(data[1]) {
+		if option == opt4.VendorOptions && data[0] == 255 || len(data) < 2 || len(data) < 2+int(data[1]) {
 			return nil, false
 		}
 		if data[0] == code {
@@ -106,7 +106,7 @@ func (p *Packet) sub(option, code uint8) ([]byte, bool) {
 
 // vendorInfo returns the first sub-option with the given code for an enterprise in option 125 (RFC 3925 §4).
 func (p *Packet) vendorInfo(enterprise uint32, code uint8) []byte {
-	data, _ := p.get(optVendorInfo)
+	data, _ := p.get(opt4.EnterpriseOptions)
 	for len(data) >= 5 && len(data) >= 5+int(data[4]) {
 		block := data[5 : 5+int(data[4])]
 		for binary.BigEndian.Uint32(data) == enterprise && len(block) >= 2 && len(block) >= 2+int(block[1]) {

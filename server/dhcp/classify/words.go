@@ -13,6 +13,7 @@ import (
 	"cel.dev/cel-go/parser"
 
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 )
 
 // memberCall is the method of pkt into which member("NAME") expands. Its name cannot be written in an
@@ -135,7 +136,7 @@ func relayFunctions() []cel.EnvOption {
 		if !ok {
 			return nil, false
 		}
-		return r.(relayValue).packet.sub(optRelayInfo, n)
+		return r.(relayValue).packet.sub(opt4.RelayInfo, n)
 	}
 	return []cel.EnvOption{
 		cel.Function("sub", cel.MemberOverload("relay_sub", args, cel.BytesType,

@@ -8,6 +8,7 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
 )
 
@@ -85,23 +86,23 @@ func relay6FieldOf(name string) field6 {
 	case "hops":
 		return field6{cel.IntType, func(v any) ref.Val { return types.Int(v.(*Relay6).Hops) }}
 	case "interface_id":
-		return octets(optInterfaceID6, 0)
+		return octets(opt6.InterfaceID, 0)
 	case "remote_id":
-		return octets(optRemoteID6, 4) // after the enterprise number
+		return octets(opt6.RemoteID, 4) // after the enterprise number
 	case "enterprise":
 		return field6{cel.IntType, func(v any) ref.Val {
-			if b, _ := v.(*Relay6).get(optRemoteID6); len(b) >= 4 {
+			if b, _ := v.(*Relay6).get(opt6.RemoteID); len(b) >= 4 {
 				return types.Int(binary.BigEndian.Uint32(b))
 			}
 			return types.Int(0)
 		}}
 	case "subscriber_id":
-		return octets(optSubscriberID6, 0)
+		return octets(opt6.SubscriberID, 0)
 	case "relay_id":
-		return octets(optRelayID6, 0)
+		return octets(opt6.RelayID, 0)
 	case "hardware":
 		return field6{cel.StringType, func(v any) ref.Val {
-			b, _ := v.(*Relay6).get(optLinkLayer6)
+			b, _ := v.(*Relay6).get(opt6.LinkLayer)
 			return types.String(hexOf(b[min(2, len(b)):], ":")) // after the hardware type
 		}}
 	}
@@ -152,7 +153,7 @@ func packet6Functions() []cel.EnvOption {
 		cel.Function("vendor_class",
 			cel.MemberOverload("pkt6_vendor_class", []*cel.Type{packet6Type, cel.IntType}, cel.BytesType,
 				cel.BinaryBinding(func(v, enterprise ref.Val) ref.Val {
-					b, _ := ofEnterprise(v, optVendorClass6, enterprise)
+					b, _ := ofEnterprise(v, opt6.VendorClass, enterprise)
 					one, _ := first16(b)
 					return types.Bytes(one)
 				}))),
@@ -203,7 +204,7 @@ func inFront(code uint16) int {
 	switch code {
 	case 3, 25: // IAID, T1, T2
 		return 12
-	case optVendorInfo6: // enterprise number
+	case opt6.VendorOptions: // enterprise number
 		return 4
 	}
 	return 0
@@ -212,7 +213,7 @@ func inFront(code uint16) int {
 // vendor6Function declares the function vendor, which returns a vendor option.
 func vendor6Function() cel.EnvOption {
 	bind := cel.FunctionBinding(func(args ...ref.Val) ref.Val {
-		b, _ := ofEnterprise(args[0], optVendorInfo6, args[1])
+		b, _ := ofEnterprise(args[0], opt6.VendorOptions, args[1])
 		return subOf(b, args[2])
 	})
 	return cel.Function("vendor",

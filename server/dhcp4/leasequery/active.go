@@ -9,6 +9,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 
 // defaultActiveOptions lists the options for a requester that sends no parameter request list.
 var defaultActiveOptions = []byte{
-	optLeaseTime, optT1, optT2, optLastTransaction, optStateStart, optState, optDataSource, optRelayInfo,
+	opt4.LeaseTime, opt4.T1, opt4.T2, opt4.LastTransaction, opt4.StateStart, opt4.State, opt4.DataSource, opt4.RelayInfo,
 }
 
 // Active is one DHCPACTIVELEASEQUERY (RFC 7724). It first reports the changes since a given time, if
@@ -47,7 +48,7 @@ func NewActive(q *dhcp4.Query, requester, local netip.Addr) *Active {
 	a := &Active{Bulk: Bulk{
 		xid: q.XID, requester: requester, sid: local, list: defaultActiveOptions,
 	}}
-	if list, _ := q.Options.Get(optParameterList); len(list) > 0 {
+	if list, _ := q.Options.Get(opt4.ParameterList); len(list) > 0 {
 		a.list = list
 	}
 	switch {
@@ -56,10 +57,10 @@ func NewActive(q *dhcp4.Query, requester, local netip.Addr) *Active {
 	case len(byClient(q))+len(byRelay(q)) > 0:
 		a.finish(MalformedQuery, "an active query covers all leases: omit the key")
 	}
-	if _, ends := a.second(q, optQueryEnd); ends {
+	if _, ends := a.second(q, opt4.QueryEnd); ends {
 		a.finish(MalformedQuery, "an active query has no end: omit query-end-time")
 	}
-	a.start, a.hasStart = a.second(q, optQueryStart)
+	a.start, a.hasStart = a.second(q, opt4.QueryStart)
 	a.start -= min(a.start, slack)
 	return a
 }
@@ -167,8 +168,8 @@ func (a *Active) catchUp(view storage.View, at Moment, c *config.Compiled) (mess
 func (a *Active) state(s Status, at Moment, text string) dhcp4.Message {
 	m := a.message(dhcp4.LeaseQueryStatus)
 	m.Options = append(m.Options,
-		dhcp4.ReplyOption{Code: optStatus, Data: append([]byte{byte(s)}, text...)},
-		dhcp4.ReplyOption{Code: optBaseTime, Data: number(uint64(at.Unix))})
+		dhcp4.ReplyOption{Code: opt4.Status, Data: append([]byte{byte(s)}, text...)},
+		dhcp4.ReplyOption{Code: opt4.BaseTime, Data: number(uint64(at.Unix))})
 	return m
 }
 

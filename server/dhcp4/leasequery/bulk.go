@@ -9,6 +9,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // Status is the status code of a query in option 151 (RFC 6926 §6.2.2, RFC 7724 §5.2.2).
@@ -37,7 +38,7 @@ const (
 
 // defaultBulkOptions lists the options for a requester that sends no parameter request list.
 var defaultBulkOptions = []byte{
-	optLeaseTime, optT1, optT2, optLastTransaction, optStateStart, optState, optRelayInfo,
+	opt4.LeaseTime, opt4.T1, opt4.T2, opt4.LastTransaction, opt4.StateStart, opt4.State, opt4.RelayInfo,
 }
 
 // Bulk is one DHCPBULKLEASEQUERY with its cursor in the leases. It belongs to one goroutine.
@@ -63,7 +64,7 @@ func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
 	b := &Bulk{
 		xid: q.XID, requester: requester, sid: local, list: defaultBulkOptions, last: dhcp4.LeaseQueryDone,
 	}
-	if list, _ := q.Options.Get(optParameterList); len(list) > 0 {
+	if list, _ := q.Options.Get(opt4.ParameterList); len(list) > 0 {
 		b.list = list
 	}
 	found := append(byClient(q), byRelay(q)...)
@@ -78,8 +79,8 @@ func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
 	case len(found) == 1:
 		b.selector = found[0]
 	}
-	b.start, b.hasStart = b.second(q, optQueryStart)
-	b.end, b.hasEnd = b.second(q, optQueryEnd)
+	b.start, b.hasStart = b.second(q, opt4.QueryStart)
+	b.end, b.hasEnd = b.second(q, opt4.QueryEnd)
 	if b.hasStart && b.hasEnd && b.start > b.end {
 		b.finish(MalformedQuery, "query-start-time is after query-end-time")
 	}
@@ -198,7 +199,7 @@ func (b *Bulk) tell(f *leaseReport) dhcp4.Message {
 	m.CIAddr = f.Addr
 	o := builder{report: f, list: m.Options}
 	o.list[0].Data = []byte{byte(m.Type)}
-	o.put(optBaseTime, dhcp4.RankKeep, o.value(optBaseTime))
+	o.put(opt4.BaseTime, dhcp4.RankKeep, o.value(opt4.BaseTime))
 	o.client(&m)
 	o.wanted(b.list)
 	m.Options = o.list
@@ -210,7 +211,7 @@ func (b *Bulk) done() dhcp4.Message {
 	m := b.message(b.last)
 	if b.status != Success {
 		m.Options = append(m.Options, dhcp4.ReplyOption{
-			Code: optStatus, Data: append([]byte{byte(b.status)}, b.why...),
+			Code: opt4.Status, Data: append([]byte{byte(b.status)}, b.why...),
 		})
 	}
 	return m
@@ -223,10 +224,10 @@ func (b *Bulk) message(kind dhcp4.MessageType) dhcp4.Message {
 		Type: kind, XID: b.xid, CIAddr: none, YIAddr: none, SIAddr: none, GIAddr: none, ServerID: b.sid,
 		MaxSize: bulkSize, NoOverload: true,
 	}
-	m.Options = append(m.Options, dhcp4.ReplyOption{Code: optMessageType, Data: []byte{byte(kind)}})
+	m.Options = append(m.Options, dhcp4.ReplyOption{Code: opt4.MessageType, Data: []byte{byte(kind)}})
 	if !b.began {
 		b.began = true
-		m.Options = append(m.Options, dhcp4.ReplyOption{Code: optServerID, Data: b.sid.AsSlice()})
+		m.Options = append(m.Options, dhcp4.ReplyOption{Code: opt4.ServerID, Data: b.sid.AsSlice()})
 	}
 	return m
 }

@@ -103,36 +103,6 @@ type Moment struct {
 	Unix int64
 }
 
-// The options that this package reads or writes itself (RFC 2132, unless noted).
-const (
-	optSubnetMask      = 1
-	optHostname        = 12
-	optBroadcast       = 28
-	optRequestedAddr   = 50
-	optLeaseTime       = 51
-	optOverload        = 52
-	optMessageType     = 53
-	optServerID        = 54
-	optParameterList   = 55
-	optMaxSize         = 57
-	optT1              = 58
-	optT2              = 59
-	optClientID        = 61
-	optRapidCommit     = 80
-	optRelayInfo       = 82
-	optLastTransaction = 91  // RFC 4388 §6.1
-	optAssociatedIP    = 92  // RFC 4388 §6.1
-	optSubnetSelection = 118 // RFC 3011
-	optStatus          = 151 // this option and the following: RFC 6926 §6.2
-	optBaseTime        = 152
-	optStateStart      = 153
-	optQueryStart      = 154
-	optQueryEnd        = 155
-	optState           = 156
-	optDataSource      = 157
-	optVPN             = 221 // RFC 6607
-)
-
 // identifier returns the server identifier: the local address to which the message was sent, or else this
 // node's address on the link.
 func identifier(in *dhcp.Ingress) (netip.Addr, bool) {

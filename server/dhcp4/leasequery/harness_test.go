@@ -11,6 +11,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 func ip(s string) netip.Addr { return netip.MustParseAddr(s) }
@@ -118,7 +119,7 @@ func with(code uint8, data string) func(*dhcp4.Query) {
 	return func(q *dhcp4.Query) { q.Options.Append(code, []byte(data)) }
 }
 
-func listing(codes ...byte) func(*dhcp4.Query) { return with(optParameterList, string(codes)) }
+func listing(codes ...byte) func(*dhcp4.Query) { return with(opt4.ParameterList, string(codes)) }
 
 // ingress returns the Ingress of a query to this node at 10.67.0.2.
 func ingress() *dhcp.Ingress {
@@ -143,14 +144,14 @@ func describe(m *dhcp4.Message) string {
 	}
 	for _, o := range m.Options {
 		switch o.Code {
-		case optMessageType:
+		case opt4.MessageType:
 			if len(o.Data) != 1 || o.Data[0] != byte(m.Type) {
 				fmt.Fprintf(&b, " 53=%x", o.Data)
 			}
-		case optLeaseTime, optT1, optT2, optLastTransaction, optStateStart:
+		case opt4.LeaseTime, opt4.T1, opt4.T2, opt4.LastTransaction, opt4.StateStart:
 			fmt.Fprintf(&b, " %d=%ds", o.Code, uint32(o.Data[0])<<24|uint32(o.Data[1])<<16|uint32(o.Data[2])<<8|
 				uint32(o.Data[3]))
-		case optClientID, optRelayInfo, optStatus:
+		case opt4.ClientID, opt4.RelayInfo, opt4.Status:
 			fmt.Fprintf(&b, " %d=%q", o.Code, o.Data)
 		default:
 			fmt.Fprintf(&b, " %d=%x", o.Code, o.Data)

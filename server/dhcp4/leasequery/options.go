@@ -8,6 +8,7 @@ import (
 	"port67/server/dhcp4"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // The address states that are reported to requesters (RFC 6926 §6.2.7).
@@ -78,7 +79,7 @@ func (b *builder) put(code uint8, rank uint16, data []byte) {
 func (b *builder) wanted(list []byte) {
 	for i, code := range list {
 		rank := uint16(i) + 1
-		if code == optLeaseTime {
+		if code == opt4.LeaseTime {
 			rank = dhcp4.RankKeep
 		}
 		b.put(code, rank, b.value(code))
@@ -89,32 +90,32 @@ func (b *builder) wanted(list []byte) {
 func (b *builder) value(code uint8) []byte {
 	f := b.report
 	switch code {
-	case optBaseTime:
+	case opt4.BaseTime:
 		return number(uint64(f.at.Unix))
-	case optStateStart:
+	case opt4.StateStart:
 		if _, since := f.state(); f.known {
 			return span(since, f.at.Cluster)
 		}
-	case optState:
+	case opt4.State:
 		state, _ := f.state()
 		return []byte{state}
-	case optDataSource:
+	case opt4.DataSource:
 		return []byte{0} // All nodes share one state, so no data is remote.
-	case optLastTransaction:
+	case opt4.LastTransaction:
 		if f.known {
 			return span(f.Last, f.at.Cluster)
 		}
-	case optLeaseTime, optT1, optT2:
+	case opt4.LeaseTime, opt4.T1, opt4.T2:
 		return b.remaining(code)
-	case optClientID:
+	case opt4.ClientID:
 		if _, _, hardware := f.Client.Hardware(); f.known && !hardware {
 			return f.Client.Identifier()
 		}
-	case optRelayInfo:
+	case opt4.RelayInfo:
 		if f.RelayInfo != "" {
 			return []byte(f.RelayInfo)
 		}
-	case optAssociatedIP:
+	case opt4.AssociatedIP:
 		return addresses(f.related)
 	default:
 		return b.configured(code)
@@ -130,7 +131,7 @@ func (b *builder) remaining(code uint8) []byte {
 		return nil
 	}
 	left := f.at.Cluster.Until(f.Booked)
-	if code == optLeaseTime {
+	if code == opt4.LeaseTime {
 		return number(uint64(left))
 	}
 	e := b.effective()
@@ -139,7 +140,7 @@ func (b *builder) remaining(code uint8) []byte {
 	}
 	t1, t2 := dhcp.Timers(f.AckedTime, e, dhcp.ShareOf(f.Client, e.TimerSpread))
 	timer := t1
-	if code == optT2 {
+	if code == opt4.T2 {
 		timer = t2
 	}
 	if until := f.at.Cluster.Until(f.Last.Add(timer)); timer != 0 && until > 0 {
@@ -174,8 +175,8 @@ func (b *builder) effective() *config.Effective {
 func (b *builder) configured(code uint8) []byte {
 	f := b.report
 	switch code {
-	case 0, optRequestedAddr, optOverload, optMessageType, optServerID, optParameterList, optMaxSize,
-		optRapidCommit, optSubnetSelection, optStatus, optQueryStart, optQueryEnd, optVPN, 255:
+	case 0, opt4.RequestedAddress, opt4.Overload, opt4.MessageType, opt4.ServerID, opt4.ParameterList, opt4.MaxSize,
+		opt4.RapidCommit, opt4.SubnetSelection, opt4.Status, opt4.QueryStart, opt4.QueryEnd, opt4.VPN, 255:
 		return nil
 	}
 	e := b.effective()
@@ -188,13 +189,13 @@ func (b *builder) configured(code uint8) []byte {
 	s, _ := f.config.SubnetOf(f.Addr)
 	mask := ^uint32(0) << (32 - s.Prefix.Bits())
 	switch code {
-	case optSubnetMask:
+	case opt4.SubnetMask:
 		return binary.BigEndian.AppendUint32(nil, mask)
-	case optBroadcast:
+	case opt4.Broadcast:
 		if first := s.Prefix.Addr().As4(); s.Prefix.Bits() < 31 {
 			return binary.BigEndian.AppendUint32(nil, binary.BigEndian.Uint32(first[:])|^mask)
 		}
-	case optHostname:
+	case opt4.Hostname:
 		if f.Hostname != "" {
 			return []byte(f.Hostname)
 		}
@@ -221,5 +222,5 @@ func addresses(list []netip.Addr) []byte {
 func (b *builder) client(m *dhcp4.Message) {
 	m.HType, m.HLen = b.report.HType, uint8(len(b.report.CHAddr))
 	copy(m.CHAddr[:], b.report.CHAddr)
-	b.put(optClientID, 1, b.value(optClientID))
+	b.put(opt4.ClientID, 1, b.value(opt4.ClientID))
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // A site's value in a code of leasequery is for clients, and never reaches a requester.
@@ -28,7 +29,7 @@ func TestValue_RFC6926_6_2_KeepsItsMeaning(t *testing.T) {
 			t.Errorf("option %d: got %q, want the site's value only in option %d", o.Code, got, unrelated)
 		}
 	}
-	if got := b.value(optState); !slices.Equal(got, []byte{stateActive}) {
+	if got := b.value(opt4.State); !slices.Equal(got, []byte{stateActive}) {
 		t.Errorf("got state %v, want %d", got, stateActive)
 	}
 }

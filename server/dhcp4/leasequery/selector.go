@@ -6,6 +6,7 @@ import (
 	"port67/server/dhcp4"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // selector is the key of a query. It selects by address, by client identifier or by facet. The zero selector
@@ -29,7 +30,7 @@ func byClient(q *dhcp4.Query) []selector {
 		value := string([]byte{q.HType}) + hw
 		found = append(found, selector{facet: lease.ByHardware, value: value})
 	}
-	if id, _ := q.Options.Get(optClientID); len(id) > 0 {
+	if id, _ := q.Options.Get(opt4.ClientID); len(id) > 0 {
 		found = append(found, selector{key: lease.ClientIDKey(id)})
 	}
 	return found
@@ -37,7 +38,7 @@ func byClient(q *dhcp4.Query) []selector {
 
 // byRelay returns the selectors for the remote-id and relay-id in q.
 func byRelay(q *dhcp4.Query) []selector {
-	info, _ := q.Options.Get(optRelayInfo)
+	info, _ := q.Options.Get(opt4.RelayInfo)
 	asked := lease.Lease{RelayInfo: string(info)}
 	var found []selector
 	for _, f := range [...]lease.Facet{lease.ByRemoteID, lease.ByRelayID} {

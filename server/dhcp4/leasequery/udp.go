@@ -11,6 +11,7 @@ import (
 	"port67/server/dhcp4"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 
 // defaultOptions lists the options, in addition to the client identifier, for a requester that sends no
 // parameter request list (RFC 4388 §6.4.2). The client's other addresses are sent only on request.
-var defaultOptions = []byte{optLeaseTime, optT1, optT2, optLastTransaction, optRelayInfo}
+var defaultOptions = []byte{opt4.LeaseTime, opt4.T1, opt4.T2, opt4.LastTransaction, opt4.RelayInfo}
 
 // Answer returns the reply to the DHCPLEASEQUERY q and its destination. The destination is always port 67 at
 // giaddr (RFC 4388 §6.4.3), so an attacker who forges a requester's query gets no answer.
@@ -64,7 +65,7 @@ func Answer(view storage.View, q *dhcp4.Query, in *dhcp.Ingress, at Moment,
 	f.config = c
 	m = header(q, sid)
 	b := builder{report: &f}
-	list, listed := q.Options.Get(optParameterList)
+	list, listed := q.Options.Get(opt4.ParameterList)
 	if !listed || len(list) == 0 {
 		list = defaultOptions
 	}
@@ -77,14 +78,14 @@ func Answer(view storage.View, q *dhcp4.Query, in *dhcp.Ingress, at Moment,
 		m.Type, m.CIAddr = dhcp4.LeaseUnknown, q.CIAddr
 		m.HType, m.HLen, m.CHAddr = q.HType, q.HLen, q.CHAddr
 	}
-	b.put(optMessageType, dhcp4.RankKeep, []byte{byte(m.Type)})
-	b.put(optServerID, dhcp4.RankKeep, sid.AsSlice())
+	b.put(opt4.MessageType, dhcp4.RankKeep, []byte{byte(m.Type)})
+	b.put(opt4.ServerID, dhcp4.RankKeep, sid.AsSlice())
 	if m.Type == dhcp4.LeaseActive { // The other types have no further options (RFC 4388 §6.4.2).
 		b.client(&m)
 		b.wanted(list)
 	}
-	if info, _ := q.Options.Get(optRelayInfo); len(info) > 0 {
-		b.put(optRelayInfo, dhcp4.RankKeep, info) // LQ-006, unless the stored option was requested.
+	if info, _ := q.Options.Get(opt4.RelayInfo); len(info) > 0 {
+		b.put(opt4.RelayInfo, dhcp4.RankKeep, info) // LQ-006, unless the stored option was requested.
 	}
 	m.Options = b.list
 	to = dhcp.Dest{Kind: dhcp.DestRouted, Addr: q.GIAddr, Port: dhcp4.ServerPort, Source: sid}
@@ -95,7 +96,7 @@ func Answer(view storage.View, q *dhcp4.Query, in *dhcp.Ingress, at Moment,
 func header(q *dhcp4.Query, sid netip.Addr) dhcp4.Message {
 	none := netip.IPv4Unspecified()
 	size := sizeMin
-	if b, _ := q.Options.Get(optMaxSize); len(b) == 2 {
+	if b, _ := q.Options.Get(opt4.MaxSize); len(b) == 2 {
 		size = min(max(int(binary.BigEndian.Uint16(b)), sizeMin), sizeMax)
 	}
 	return dhcp4.Message{

@@ -15,6 +15,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 const sid = " 54=0a430002"
@@ -62,7 +63,7 @@ func TestAnswer(t *testing.T) {
 	w.must(storage.Offer{Client: client(6, "", ""), Link: "10.67.0.0/24", Wish: ip("10.67.0.106")})
 	w.pass(50)
 
-	echo := with(optRelayInfo, sub(1, "mine"))
+	echo := with(opt4.RelayInfo, sub(1, "mine"))
 	two := "ACTIVE 10.68.0.11 hw=1:2" + sid + ` 61="two"`
 	for _, tt := range []struct {
 		name string

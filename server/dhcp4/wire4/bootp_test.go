@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 // bootreply returns a BOOTREPLY with more options than a vendor area of 64 octets holds.
@@ -28,7 +29,7 @@ func TestEncode_BP_006_VendorArea(t *testing.T) {
 	if !bytes.Equal(b[snameAt:vendAt], make([]byte, vendAt-snameAt)) {
 		t.Error("BP-009: sname or file carry something")
 	}
-	end := bytes.LastIndexByte(b, optEnd)
+	end := bytes.LastIndexByte(b, opt4.End)
 	if end < vendAt || end >= vendAt+vendLen {
 		t.Errorf("End at %d, want it in the vendor area", end-vendAt)
 	}

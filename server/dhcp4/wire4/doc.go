@@ -52,25 +52,6 @@ const (
 // magicCookie precedes the options of a message (RFC 2131 §3).
 const magicCookie = "\x63\x82\x53\x63"
 
-// The options that this package interprets (RFC 2132).
-const (
-	optPad            = 0
-	optRequestedAddr  = 50
-	optLeaseTime      = 51
-	optOverload       = 52
-	optMessageType    = 53
-	optServerID       = 54
-	optMaxSize        = 57
-	optRenewal        = 58
-	optRebinding      = 59
-	optBootFile       = 67
-	optRapidCommit    = 80
-	optRelayAgentInfo = 82
-	optAutoConfigure  = 116
-	optSubnetSelect   = 118
-	optEnd            = 255
-)
-
 // The bits of option 52, which mark the fields that carry options instead of a name (RFC 2132 §9.3).
 const (
 	overloadFile  = 1

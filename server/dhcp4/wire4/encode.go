@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 const (
@@ -53,12 +54,12 @@ func Encode(m dhcp4.Message, buf []byte) (payload []byte, dropped []uint8) {
 		agent, fits := agentInfo(&m)
 		if room, need := optionRoom(&m, agent), optionsLen(m.Options); need <= room {
 			for _, o := range m.Options {
-				if o.Code != optRelayAgentInfo {
+				if o.Code != opt4.RelayInfo {
 					buf = appendOption(buf, o.Code, o.Data)
 				}
 			}
 			if need < room && endsWithBootFile(m.Options) {
-				buf = append(buf, optPad)
+				buf = append(buf, opt4.Pad)
 			}
 		} else {
 			var f fields
@@ -69,19 +70,19 @@ func Encode(m dhcp4.Message, buf []byte) (payload []byte, dropped []uint8) {
 		}
 		if fits && agent > 0 {
 			for _, o := range m.Options {
-				if o.Code == optRelayAgentInfo {
+				if o.Code == opt4.RelayInfo {
 					buf = appendOption(buf, o.Code, o.Data)
 				}
 			}
 		} else if agent > 0 {
-			dropped = append(dropped, optRelayAgentInfo)
+			dropped = append(dropped, opt4.RelayInfo)
 		}
-		buf = append(buf, optEnd)
+		buf = append(buf, opt4.End)
 	} else {
 		buf = append(buf, m.Vend[:min(len(m.Vend), vendLen)]...)
 	}
 	if pads := start + max(payloadMin, m.MinSize-ipUDPLen) - len(buf); pads > 0 {
-		buf = append(buf, make([]byte, pads)...) // optPad is 0.
+		buf = append(buf, make([]byte, pads)...) // opt4.Pad is 0.
 	}
 	return buf, dropped
 }
@@ -114,7 +115,7 @@ func putAddr(b []byte, a netip.Addr) {
 // agentInfo returns the size of the relay agent information of m, and whether there is room for it.
 func agentInfo(m *dhcp4.Message) (size int, fits bool) {
 	for _, o := range m.Options {
-		if o.Code == optRelayAgentInfo {
+		if o.Code == opt4.RelayInfo {
 			size += optionLen(o.Code, o.Data)
 		}
 	}
@@ -133,7 +134,7 @@ func optionRoom(m *dhcp4.Message, agent int) int {
 func optionsLen(options []dhcp4.ReplyOption) int {
 	n := 0
 	for _, o := range options {
-		if o.Code != optRelayAgentInfo {
+		if o.Code != opt4.RelayInfo {
 			n += optionLen(o.Code, o.Data)
 		}
 	}
@@ -146,10 +147,10 @@ func optionsLen(options []dhcp4.ReplyOption) int {
 // comment).
 func endsWithBootFile(options []dhcp4.ReplyOption) bool {
 	i := len(options) - 1
-	for i >= 0 && options[i].Code == optRelayAgentInfo {
+	for i >= 0 && options[i].Code == opt4.RelayInfo {
 		i--
 	}
-	if i < 0 || options[i].Code != optBootFile {
+	if i < 0 || options[i].Code != opt4.BootFile {
 		return false
 	}
 	name := options[i].Data

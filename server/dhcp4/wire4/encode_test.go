@@ -11,6 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 func opt(code uint8, rank uint16, n int) dhcp4.ReplyOption {
@@ -39,9 +40,9 @@ func codes(t *testing.T, b []byte) (list []uint8) {
 	t.Helper()
 	for i := 0; i < len(b); {
 		switch b[i] {
-		case optEnd:
+		case opt4.End:
 			return list
-		case optPad:
+		case opt4.Pad:
 			t.Fatalf("Pad option at %d before the End option in % x", i, b)
 		}
 		list = append(list, b[i])
@@ -54,7 +55,7 @@ func codes(t *testing.T, b []byte) (list []uint8) {
 func TestEncode_V4_031_W_029_PaddedTo300(t *testing.T) {
 	b, dropped := Encode(offer(), nil)
 	end := vendAt + cookieLen + firstOptions
-	if len(b) != 300 || b[end] != optEnd || len(bytes.Trim(b[end+1:], "\x00")) != 0 || dropped != nil {
+	if len(b) != 300 || b[end] != opt4.End || len(bytes.Trim(b[end+1:], "\x00")) != 0 || dropped != nil {
 		t.Errorf("length %d, after the options % x, dropped %v; want 300 octets, End, zeros",
 			len(b), b[end:], dropped)
 	}
@@ -62,9 +63,9 @@ func TestEncode_V4_031_W_029_PaddedTo300(t *testing.T) {
 
 // If there is room, a NUL follows the boot file name, for firmware that reads up to a NUL.
 func TestEncode_W_020_BootFileEndsWithANUL(t *testing.T) {
-	name := dhcp4.ReplyOption{Code: optBootFile, Rank: 1, Data: []byte("undionly.kpxe")}
-	closed := dhcp4.ReplyOption{Code: optBootFile, Rank: 1, Data: []byte("menu\x00")}
-	agent := dhcp4.ReplyOption{Code: optRelayAgentInfo, Data: []byte{1, 1, 7}}
+	name := dhcp4.ReplyOption{Code: opt4.BootFile, Rank: 1, Data: []byte("undionly.kpxe")}
+	closed := dhcp4.ReplyOption{Code: opt4.BootFile, Rank: 1, Data: []byte("menu\x00")}
+	agent := dhcp4.ReplyOption{Code: opt4.RelayInfo, Data: []byte{1, 1, 7}}
 	room := 400 - ipUDPLen - headerLen - cookieLen - 1
 	for _, tt := range []struct {
 		name    string
@@ -293,7 +294,7 @@ func checkFields(t *testing.T, b []byte, main, file, sname, got []uint8, overloa
 	if overload == 0 {
 		return
 	}
-	if i := bytes.Index(b[vendAt:], []byte{optOverload, 1, overload}); i < 0 {
+	if i := bytes.Index(b[vendAt:], []byte{opt4.Overload, 1, overload}); i < 0 {
 		t.Errorf("no option 52 of value %d in % x", overload, b[vendAt:])
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 // field is a part of a message that can carry options, with its content so far.
@@ -21,7 +22,7 @@ type fields struct{ options, file, sname field }
 // and drops as few options as possible.
 func fit(m *dhcp4.Message, room int) (f fields, dropped []uint8) {
 	keep := slices.DeleteFunc(slices.Clone(m.Options), func(o dhcp4.ReplyOption) bool {
-		return o.Code == optRelayAgentInfo
+		return o.Code == opt4.RelayInfo
 	})
 	for {
 		for _, cut := range [...]cutter{betweenRecords, anywhere} {
@@ -113,11 +114,11 @@ func (f *fields) close() {
 	used := uint8(0)
 	if len(f.file.data) > 0 {
 		used |= overloadFile
-		f.file.data = append(f.file.data, optEnd)
+		f.file.data = append(f.file.data, opt4.End)
 	}
 	if len(f.sname.data) > 0 {
 		used |= overloadSName
-		f.sname.data = append(f.sname.data, optEnd)
+		f.sname.data = append(f.sname.data, opt4.End)
 	}
-	f.options.data = append(f.options.data, optOverload, 1, used)
+	f.options.data = append(f.options.data, opt4.Overload, 1, used)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 // FuzzEncode builds a reply from octets (four per option: code, rank, length) and checks the invariants of
@@ -54,16 +55,16 @@ func checkSize(t *testing.T, b []byte, m dhcp4.Message, dropped []uint8) {
 	left, extra := 0, 0
 	for _, o := range m.Options {
 		rank[o.Code] = o.Rank
-		if o.Rank != dhcp4.RankKeep && o.Code != optRelayAgentInfo {
+		if o.Rank != dhcp4.RankKeep && o.Code != opt4.RelayInfo {
 			left++
 		}
-		if o.Code == optRelayAgentInfo {
+		if o.Code == opt4.RelayInfo {
 			extra = optionLen(o.Code, o.Data)
 		}
 	}
 	last := uint16(0xffff)
 	for _, code := range dropped {
-		if code == optRelayAgentInfo { // Not counted, and not ranked: V4-055.
+		if code == opt4.RelayInfo { // Not counted, and not ranked: V4-055.
 			continue
 		}
 		if rank[code] == dhcp4.RankKeep || rank[code] > last {

@@ -10,6 +10,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 // chance returns n random octets. The tests in this file exchange messages with random options with the
@@ -39,7 +40,7 @@ func TestParse_WhatTheLibraryWrites(t *testing.T) {
 		}
 		for range dice.IntN(6) {
 			code := uint8(1 + dice.IntN(254))
-			if _, fixed := fixedLen(code); !fixed && code != optOverload && code != optMessageType {
+			if _, fixed := fixedLen(code); !fixed && code != opt4.Overload && code != opt4.MessageType {
 				m.Options[code] = chance(dice, length(dice))
 			}
 		}
@@ -68,7 +69,7 @@ func TestEncode_IsWhatTheLibraryReads(t *testing.T) {
 		m.MaxSize = []int{0, 576, 700, 1500}[dice.IntN(4)]
 		for _, code := range dice.Perm(254)[:dice.IntN(7)] {
 			code := uint8(code + 1)
-			if !slices.Contains([]uint8{51, optOverload, optMessageType, 54}, code) {
+			if !slices.Contains([]uint8{51, opt4.Overload, opt4.MessageType, 54}, code) {
 				m.Options = append(m.Options, dhcp4.ReplyOption{
 					Code: code, Rank: uint16(dice.IntN(9)), Data: chance(dice, length(dice)),
 				})

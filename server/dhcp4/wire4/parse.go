@@ -8,6 +8,7 @@ import (
 
 	"port67/server/dhcp"
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 // Errors for datagrams that cannot be answered. Such a datagram is dropped and counted.
@@ -135,7 +136,7 @@ func parseOptions(q *dhcp4.Query, options, file, sname []byte) (overload uint8, 
 		q.Options.Remove(code)
 		q.Broken++
 	}
-	kind, ok := q.Options.Get(optMessageType)
+	kind, ok := q.Options.Get(opt4.MessageType)
 	switch {
 	case ok && len(kind) == 1 && kind[0] != 0:
 		q.Type = dhcp4.MessageType(kind[0])
@@ -158,23 +159,23 @@ type scan struct {
 func (s *scan) field(b []byte, first bool) {
 	for len(b) > 0 {
 		code := b[0]
-		if code == optPad {
+		if code == opt4.Pad {
 			b = b[1:]
 			continue
 		}
-		if code == optEnd {
+		if code == opt4.End {
 			return
 		}
 		if len(b) < 2 || int(b[1]) > len(b)-2 {
 			s.q.Broken++
-			s.typeCutOff = s.typeCutOff || code == optMessageType
+			s.typeCutOff = s.typeCutOff || code == opt4.MessageType
 			return
 		}
 		n := 2 + int(b[1])
 		data := b[2:n:n]
 		b = b[n:]
 		switch {
-		case code != optOverload:
+		case code != opt4.Overload:
 			s.q.Options.Append(code, data)
 		case first && s.overload == 0 && len(data) == 1 && data[0] >= 1 && data[0] <= 3:
 			s.overload = data[0]
@@ -188,13 +189,13 @@ func (s *scan) field(b []byte, first bool) {
 // included, because a malformed type invalidates the whole message.
 func fixedLen(code uint8) (n int, known bool) {
 	switch code {
-	case optRequestedAddr, optLeaseTime, optServerID, optRenewal, optRebinding, optSubnetSelect:
+	case opt4.RequestedAddress, opt4.LeaseTime, opt4.ServerID, opt4.T1, opt4.T2, opt4.SubnetSelection:
 		return 4, true
-	case optMaxSize:
+	case opt4.MaxSize:
 		return 2, true
-	case optAutoConfigure:
+	case opt4.AutoConfigure:
 		return 1, true
-	case optRapidCommit:
+	case opt4.RapidCommit:
 		return 0, true
 	}
 	return 0, false
@@ -218,7 +219,7 @@ func Peek(b []byte) (dhcp.Kind, dhcp.Purpose) {
 		return dhcp.Kind{}, dhcp.Other
 	}
 	for code, data := range plainOptions(b) {
-		if code == optMessageType && len(data) == 1 {
+		if code == opt4.MessageType && len(data) == 1 {
 			t := dhcp4.MessageType(data[0])
 			return t.Kind(), t.Purpose(bound(b))
 		}

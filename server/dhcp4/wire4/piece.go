@@ -1,20 +1,9 @@
 package wire4
 
-import "encoding/binary"
+import (
+	"encoding/binary"
 
-// The options whose records have different lengths.
-const (
-	optVendorOptions   = 43  // RFC 2132 §8.4
-	optUserClasses     = 77  // RFC 3004 §4
-	optControllerNames = 88  // RFC 4280 §4.1
-	optSearchList      = 119 // RFC 3397 §2
-	optRoutes          = 121 // RFC 3442
-	optVendorClasses   = 124 // RFC 3925 §3
-	optEnterprises     = 125 // RFC 3925 §4
-	optServiceDomains  = 141 // RFC 6011 §4.1
-	optBootstrapURIs   = 143 // RFC 8572 §8.1
-	optResolvers       = 162 // RFC 9463 §5.1
-	optMSRoutes        = 249
+	"port67/storage/option/opt4"
 )
 
 // cutter returns the length of the next piece of an option's value. The piece starts at the offset at, and
@@ -57,19 +46,19 @@ func recordLen(code uint8, rest []byte) (n int) {
 		return head + int(rest[head-1])
 	}
 	switch code {
-	case optRoutes, optMSRoutes:
+	case opt4.Routes, opt4.MSRoutes:
 		n = 1 + (int(rest[0])+7)/8 + 4
-	case optVendorOptions, optRelayAgentInfo:
+	case opt4.VendorOptions, opt4.RelayInfo:
 		n = after(2)
-	case optUserClasses:
+	case opt4.UserClass:
 		n = after(1)
-	case optVendorClasses, optEnterprises:
+	case opt4.EnterpriseClasses, opt4.EnterpriseOptions:
 		n = after(5)
-	case optBootstrapURIs, optResolvers:
+	case opt4.BootstrapURIs, opt4.Resolvers:
 		if len(rest) >= 2 {
 			n = 2 + int(binary.BigEndian.Uint16(rest))
 		}
-	case optSearchList, optControllerNames, optServiceDomains:
+	case opt4.SearchList, opt4.ControllerNames, opt4.ServiceDomains:
 		n = nameLen(rest)
 	default:
 		// The length of a list of numbers, addresses or pairs of addresses is a multiple of their size.

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"port67/storage/option/opt4"
 )
 
 // pieces returns the pieces of an option in the order in which a client reads them.
 func pieces(b []byte, code uint8) (out [][]byte) {
 	for _, f := range [][]byte{b[vendAt+cookieLen:], b[fileAt:vendAt], b[snameAt:fileAt]} {
-		for ; len(f) >= 2 && f[0] != optEnd && f[0] != optPad; f = f[2+int(f[1]):] {
+		for ; len(f) >= 2 && f[0] != opt4.End && f[0] != opt4.Pad; f = f[2+int(f[1]):] {
 			if f[0] == code {
 				out = append(out, f[2:2+int(f[1])])
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"port67/server/dhcp4"
+	"port67/storage/option/opt4"
 )
 
 // query is a dhcp4.Query that can be compared.
@@ -102,9 +103,9 @@ func checkRoundTrip(t *testing.T, q dhcp4.Query) {
 	}
 	q.SName = q.SName[:min(len(q.SName), snameLen-1)]
 	q.File = q.File[:min(len(q.File), fileLen-1)]
-	rai, ok := q.Options.Get(optRelayAgentInfo)
-	if q.Options.Remove(optRelayAgentInfo); ok {
-		q.Options.Append(optRelayAgentInfo, rai)
+	rai, ok := q.Options.Get(opt4.RelayInfo)
+	if q.Options.Remove(opt4.RelayInfo); ok {
+		q.Options.Append(opt4.RelayInfo, rai)
 	}
 	m := mirror(q)
 	b, dropped := Encode(m, nil)

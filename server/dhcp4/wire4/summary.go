@@ -9,12 +9,11 @@ import (
 	"port67/server/dhcp"
 	"port67/server/dhcp4"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 const (
-	optClientID        = 61
-	optSubnetSelection = 118
-	subLinkSelection   = 5
+	subLinkSelection = 5
 )
 
 // Look returns a summary of b. It makes one pass over the options field, ignores overloaded fields, and
@@ -30,21 +29,21 @@ func Look(b []byte) dhcp.PacketSummary {
 	g.Client = g.Hardware
 	for code, data := range plainOptions(b) {
 		switch code {
-		case optMessageType:
+		case opt4.MessageType:
 			if len(data) == 1 {
 				t := dhcp4.MessageType(data[0])
 				g.Kind, g.Purpose = t.Kind(), t.Purpose(bound(b))
 			}
-		case optClientID:
+		case opt4.ClientID:
 			if len(data) >= dhcp4.ClientIDLenMin {
 				g.Client = data
 			}
-		case optRelayAgentInfo:
+		case opt4.RelayInfo:
 			g.Circuit, _ = lease.RelayOption(data, lease.SubOptionCircuitID)
 			if link, _ := lease.RelayOption(data, subLinkSelection); len(link) == 4 {
 				g.Selection = netip.AddrFrom4([4]byte(link))
 			}
-		case optSubnetSelection:
+		case opt4.SubnetSelection:
 			if len(data) == 4 && !g.Selection.IsValid() {
 				g.Selection = netip.AddrFrom4([4]byte(data))
 			}
@@ -61,15 +60,15 @@ func Skim(q *dhcp4.Query, b []byte) bool {
 		return false
 	}
 	for code, data := range plainOptions(b) {
-		if code != optMessageType && code != optServerID && code != optClientID && code != optOverload {
+		if code != opt4.MessageType && code != opt4.ServerID && code != opt4.ClientID && code != opt4.Overload {
 			continue
 		}
-		if _, split := q.Options.Get(code); split || code == optOverload {
+		if _, split := q.Options.Get(code); split || code == opt4.Overload {
 			return false
 		}
 		q.Options.Append(code, data)
 	}
-	if t, _ := q.Options.Get(optMessageType); len(t) == 1 {
+	if t, _ := q.Options.Get(opt4.MessageType); len(t) == 1 {
 		q.Type = dhcp4.MessageType(t[0])
 	}
 	return q.Type != 0
@@ -81,12 +80,12 @@ func plainOptions(b []byte) iter.Seq2[uint8, []byte] {
 	return func(yield func(uint8, []byte) bool) {
 		rest, ok := bytes.CutPrefix(b[headerLen:], []byte(magicCookie))
 		for ok && len(rest) >= 2 {
-			if rest[0] == optPad {
+			if rest[0] == opt4.Pad {
 				rest = rest[1:]
 				continue
 			}
 			n := 2 + int(rest[1])
-			if rest[0] == optEnd || n > len(rest) || !yield(rest[0], rest[2:n:n]) {
+			if rest[0] == opt4.End || n > len(rest) || !yield(rest[0], rest[2:n:n]) {
 				return
 			}
 			rest = rest[n:]

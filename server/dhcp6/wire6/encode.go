@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"port67/server/dhcp6"
+	"port67/storage/option/opt6"
 )
 
 // Encode appends the reply m to buf, wrapped in one message per relay agent, and returns the extended buffer.
@@ -14,15 +15,15 @@ func Encode(m *dhcp6.Message, buf []byte) []byte {
 	var relayed [relaysMax]int // offset of the value of each option 9
 	for i := range m.Relays {
 		buf = appendRelay(buf, &m.Relays[i])
-		buf = open(buf, optRelayMessage)
+		buf = open(buf, opt6.RelayMessage)
 		relayed[i] = len(buf)
 	}
 	buf = binary.BigEndian.AppendUint32(buf, uint32(m.Type)<<24|m.XID&0xffffff)
 	if m.ClientID != nil {
-		buf = AppendOption(buf, optClientID, m.ClientID)
+		buf = AppendOption(buf, opt6.ClientID, m.ClientID)
 	}
 	if m.ServerID != nil {
-		buf = AppendOption(buf, optServerID, m.ServerID)
+		buf = AppendOption(buf, opt6.ServerID, m.ServerID)
 	}
 	buf = appendStatus(buf, m.Status)
 	for i := range m.IAs {
@@ -72,7 +73,7 @@ func appendStatus(buf []byte, s dhcp6.Status) []byte {
 	if s == (dhcp6.Status{}) {
 		return buf
 	}
-	buf = open(buf, optStatus)
+	buf = open(buf, opt6.Status)
 	start := len(buf)
 	buf = append(binary.BigEndian.AppendUint16(buf, uint16(s.Code)), s.Text...)
 	shut(buf, start)
@@ -95,19 +96,19 @@ func appendIA(buf []byte, ia *dhcp6.ReplyIA) []byte {
 
 func appendLease(buf []byte, kind dhcp6.Kind, l *dhcp6.Lease) []byte {
 	if kind == dhcp6.IANA {
-		buf = appendAddr(open(buf, optIAAddr), l.Addr)
+		buf = appendAddr(open(buf, opt6.IAAddr), l.Addr)
 		buf = binary.BigEndian.AppendUint32(buf, l.Preferred)
 		buf = binary.BigEndian.AppendUint32(buf, l.Valid)
 		shut(buf, len(buf)-addrLen)
 		return buf
 	}
-	buf = open(buf, optIAPrefix)
+	buf = open(buf, opt6.IAPrefix)
 	start := len(buf)
 	buf = binary.BigEndian.AppendUint32(buf, l.Preferred)
 	buf = binary.BigEndian.AppendUint32(buf, l.Valid)
 	buf = appendAddr(append(buf, l.Bits), l.Addr)
 	if l.Excluded != nil {
-		buf = AppendOption(buf, optPDExclude, l.Excluded)
+		buf = AppendOption(buf, opt6.PDExclude, l.Excluded)
 	}
 	shut(buf, start)
 	return buf

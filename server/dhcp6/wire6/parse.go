@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"port67/server/dhcp6"
+	"port67/storage/option/opt6"
 )
 
 // Errors for datagrams that cannot be answered. Such a datagram is dropped and counted.
@@ -42,24 +43,6 @@ const (
 	prefixLen   = 25 // two lifetimes, length, prefix
 
 	duidMin, duidMax = 3, 130
-)
-
-// The options that this package interprets (RFC 9915 §21).
-const (
-	optClientID     = 1
-	optServerID     = 2
-	optIANA         = 3
-	optIATA         = 4
-	optIAAddr       = 5
-	optPreference   = 7
-	optElapsed      = 8
-	optRelayMessage = 9
-	optStatus       = 13
-	optRapidCommit  = 14
-	optReconfAccept = 20
-	optIAPD         = 25
-	optIAPrefix     = 26
-	optPDExclude    = 67
 )
 
 // Parse reads a message from b, the payload of a UDP datagram. It keeps no reference to b.
@@ -96,12 +79,12 @@ func Skim(q *dhcp6.Query, b []byte) bool {
 		switch {
 		case !ok:
 			return false
-		case o.Code == optClientID:
+		case o.Code == opt6.ClientID:
 			if q.ClientID != nil || len(o.Data) < duidMin || len(o.Data) > duidMax {
 				return false
 			}
 			q.ClientID = o.Data
-		case o.Code == optElapsed:
+		case o.Code == opt6.Elapsed:
 			q.Options = append(q.Options, o)
 		}
 		rest = behind
@@ -151,7 +134,7 @@ func parseRelay(q *dhcp6.Query, b []byte) (relayed []byte, err error) {
 		if o, rest, ok = cut(rest); !ok {
 			return nil, ErrOption
 		}
-		if o.Code == optRelayMessage {
+		if o.Code == opt6.RelayMessage {
 			relayed = o.Data
 			messages++
 			continue
@@ -185,20 +168,20 @@ func parseOptions(q *dhcp6.Query, b []byte) error {
 		}
 		b = rest
 		switch o.Code {
-		case optClientID, optServerID:
+		case opt6.ClientID, opt6.ServerID:
 			id := &q.ClientID
-			if o.Code == optServerID {
+			if o.Code == opt6.ServerID {
 				id = &q.ServerID
 			}
 			if *id != nil || len(o.Data) < duidMin || len(o.Data) > duidMax {
 				return ErrDUID
 			}
 			*id = o.Data
-		case optIANA, optIAPD:
+		case opt6.IANA, opt6.IAPD:
 			if !parseIA(q, dhcp6.Kind(o.Code), o.Data) {
 				q.Broken++
 			}
-		case optIATA: // V6-012
+		case opt6.IATA: // V6-012
 			q.Temporary = true
 		default:
 			if n, fixed := fixedLen(o.Code); fixed && len(o.Data) != n {
@@ -230,7 +213,7 @@ func parseIA(q *dhcp6.Query, kind dhcp6.Kind, b []byte) bool {
 			break
 		}
 		o, rest, ok := cut(b)
-		if ok && (kind == dhcp6.IANA && o.Code == optIAAddr || kind == dhcp6.IAPD && o.Code == optIAPrefix) {
+		if ok && (kind == dhcp6.IANA && o.Code == opt6.IAAddr || kind == dhcp6.IAPD && o.Code == opt6.IAPrefix) {
 			var l dhcp6.Lease
 			if l, ok = parseLease(o); ok {
 				q.AddLease(l)
@@ -250,7 +233,7 @@ func parseIA(q *dhcp6.Query, kind dhcp6.Kind, b []byte) bool {
 // (V6-011).
 func shortHint(b []byte) (bits uint8, ok bool) {
 	const header, lifetimes, missing = 4, 8, 4
-	if len(b) != header+prefixLen-missing || binary.BigEndian.Uint16(b) != optIAPrefix {
+	if len(b) != header+prefixLen-missing || binary.BigEndian.Uint16(b) != opt6.IAPrefix {
 		return 0, false
 	}
 	bits = b[header+lifetimes]
@@ -261,7 +244,7 @@ func shortHint(b []byte) (bits uint8, ok bool) {
 // parseLease reads an address or a prefix. Its sub-options are ignored, because a server does not use them.
 func parseLease(o dhcp6.Option) (l dhcp6.Lease, ok bool) {
 	b := o.Data
-	if o.Code == optIAAddr {
+	if o.Code == opt6.IAAddr {
 		if len(b) < addrLen {
 			return l, false
 		}
@@ -282,11 +265,11 @@ func parseLease(o dhcp6.Option) (l dhcp6.Lease, ok bool) {
 // fixedLen returns the required length of a fixed-length option that a server reads.
 func fixedLen(code uint16) (n int, known bool) {
 	switch code {
-	case optRapidCommit, optReconfAccept:
+	case opt6.RapidCommit, opt6.ReconfAccept:
 		return 0, true
-	case optPreference:
+	case opt6.Preference:
 		return 1, true
-	case optElapsed:
+	case opt6.Elapsed:
 		return 2, true
 	}
 	return 0, false

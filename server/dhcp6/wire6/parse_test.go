@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"port67/server/dhcp6"
+	"port67/storage/option/opt6"
 )
 
 // option returns an option whose value is the concatenation of values.
@@ -29,18 +30,18 @@ const (
 
 // request returns a REQUEST for an address and a prefix.
 func request(more ...string) string {
-	return "\x03\x67\x00\x01" + option(optClientID, duid) + option(optServerID, "\x00\x04server") +
-		option(optIANA, "\x00\x00\x00\x01", times, option(optIAAddr, link, times)) +
-		option(optIAPD, "\x00\x00\x00\x01", times, option(optIAPrefix, times, "\x38", nowhere)) + strings.Join(more, "")
+	return "\x03\x67\x00\x01" + option(opt6.ClientID, duid) + option(opt6.ServerID, "\x00\x04server") +
+		option(opt6.IANA, "\x00\x00\x00\x01", times, option(opt6.IAAddr, link, times)) +
+		option(opt6.IAPD, "\x00\x00\x00\x01", times, option(opt6.IAPrefix, times, "\x38", nowhere)) + strings.Join(more, "")
 }
 
 // relayed wraps a message in a relay message.
 func relayed(hops byte, at, message string, more ...string) string {
-	return "\x0c" + string(hops) + at + client + strings.Join(more, "") + option(optRelayMessage, message)
+	return "\x0c" + string(hops) + at + client + strings.Join(more, "") + option(opt6.RelayMessage, message)
 }
 
 func TestParse(t *testing.T) {
-	b := relayed(1, nowhere, relayed(0, link, request(option(6, "\x00\x17\x00\x18"), option(optElapsed, "\x00\x0a")),
+	b := relayed(1, nowhere, relayed(0, link, request(option(6, "\x00\x17\x00\x18"), option(opt6.Elapsed, "\x00\x0a")),
 		option(18, "port 7")), option(37, "\x00\x00\x00\x09x"))
 	q, err := Parse([]byte(b))
 	if err != nil {
@@ -95,15 +96,15 @@ func TestParse_NoMessage(t *testing.T) {
 		{"half a header", "\x01\x67", ErrShort},
 		{"half a relay agent's header", relayed(0, link, "")[:20], ErrShort},
 		{"V6-097 nothing is relayed", "\x0c\x00" + link + client, ErrNoMessage},
-		{"V6-097 two messages", relayed(0, link, request(), option(optRelayMessage, request())), ErrNoMessage},
+		{"V6-097 two messages", relayed(0, link, request(), option(opt6.RelayMessage, request())), ErrNoMessage},
 		{"an empty message is relayed", relayed(0, link, ""), ErrShort},
 		{"V6-011 an option is cut off", request(option(6, "abcd")[:6]), ErrOption},
 		{"V6-011 half an option header", request("\x00\x06\x00"), ErrOption},
 		{"V6-011 a relay agent's option is cut off", relayed(0, link, request())[:60], ErrOption},
-		{"V6-009 two client identifiers", request(option(optClientID, duid)), ErrDUID},
-		{"V6-009 an empty one", "\x01\x67\x00\x01" + option(optClientID), ErrDUID},
-		{"V6-009 one of 2 octets", "\x01\x67\x00\x01" + option(optClientID, "\x00\x03"), ErrDUID},
-		{"V6-009 one of 131 octets", "\x01\x67\x00\x01" + option(optClientID, strings.Repeat("x", 131)), ErrDUID},
+		{"V6-009 two client identifiers", request(option(opt6.ClientID, duid)), ErrDUID},
+		{"V6-009 an empty one", "\x01\x67\x00\x01" + option(opt6.ClientID), ErrDUID},
+		{"V6-009 one of 2 octets", "\x01\x67\x00\x01" + option(opt6.ClientID, "\x00\x03"), ErrDUID},
+		{"V6-009 one of 131 octets", "\x01\x67\x00\x01" + option(opt6.ClientID, strings.Repeat("x", 131)), ErrDUID},
 		{"V6-014 33 relay agents", nested(33), ErrNested},
 	} {
 		if q, err := Parse([]byte(c.b)); !errors.Is(err, c.want) || q.Type != 0 || len(q.IAs) > 0 {
@@ -116,7 +117,7 @@ func TestParse_NoMessage(t *testing.T) {
 func TestParse_V6_011_ShortHintOfDhclient(t *testing.T) {
 	const hint = "\x00\x1a\x00\x19" + "\x00\x00\x00\x00\x00\x00\x00\x00\x38"
 	for prefix, wantIAs := range map[string]int{strings.Repeat("\x00", 12): 3, link[:12]: 2} {
-		q, err := Parse([]byte(request(option(optIAPD, "\x00\x00\x00\x02", times, hint, prefix))))
+		q, err := Parse([]byte(request(option(opt6.IAPD, "\x00\x00\x00\x02", times, hint, prefix))))
 		if err != nil || len(q.IAs) != wantIAs {
 			t.Fatalf("%x: got %d IAs and %v, want %d", prefix, len(q.IAs), err, wantIAs)
 		}
@@ -128,7 +129,9 @@ func TestParse_V6_011_ShortHintOfDhclient(t *testing.T) {
 
 // V6-011: a malformed part invalidates only its IA or option.
 func TestParse_V6_011_BrokenParts(t *testing.T) {
-	ia := func(more ...string) string { return option(optIANA, "\x00\x00\x00\x02", times, strings.Join(more, "")) }
+	ia := func(more ...string) string {
+		return option(opt6.IANA, "\x00\x00\x00\x02", times, strings.Join(more, ""))
+	}
 	for _, c := range []struct {
 		name   string
 		more   string
@@ -137,15 +140,15 @@ func TestParse_V6_011_BrokenParts(t *testing.T) {
 	}{
 		{"another IA", ia(), 1, 0},
 		{"an unknown option in it", ia(option(13, "\x00\x00"), option(9999, "x")), 1, 0},
-		{"options of an address", ia(option(optIAAddr, client, times, option(13, "\x00\x00"))), 1, 0},
-		{"shorter than its header", option(optIANA, "\x00\x00\x00\x02"), 0, 1},
-		{"an address cut off", ia(option(optIAAddr, client, times)[:20]), 0, 1},
-		{"an address too short", ia(option(optIAAddr, client, times), option(optIAAddr, client)), 0, 1},
-		{"a prefix longer than an address", option(optIAPD, "\x00\x00\x00\x02", times, option(optIAPrefix, times, "\x81", link)), 0, 1},
+		{"options of an address", ia(option(opt6.IAAddr, client, times, option(13, "\x00\x00"))), 1, 0},
+		{"shorter than its header", option(opt6.IANA, "\x00\x00\x00\x02"), 0, 1},
+		{"an address cut off", ia(option(opt6.IAAddr, client, times)[:20]), 0, 1},
+		{"an address too short", ia(option(opt6.IAAddr, client, times), option(opt6.IAAddr, client)), 0, 1},
+		{"a prefix longer than an address", option(opt6.IAPD, "\x00\x00\x00\x02", times, option(opt6.IAPrefix, times, "\x81", link)), 0, 1},
 		{"the same a second time", ia() + ia(), 1, 1},
-		{"V6-012 IA_TA", option(optIATA, "\x00\x00\x00\x02"), 0, 0},
-		{"elapsed-time of one octet", option(optElapsed, "\x01"), 0, 1},
-		{"rapid commit with a value", option(optRapidCommit, "\x01"), 0, 1},
+		{"V6-012 IA_TA", option(opt6.IATA, "\x00\x00\x00\x02"), 0, 0},
+		{"elapsed-time of one octet", option(opt6.Elapsed, "\x01"), 0, 1},
+		{"rapid commit with a value", option(opt6.RapidCommit, "\x01"), 0, 1},
 	} {
 		q, err := Parse([]byte(request(c.more)))
 		if err != nil || len(q.IAs) != 2+c.ias || q.Broken != c.broken || len(q.IAs[0].Leases) != 1 {
@@ -165,7 +168,7 @@ func TestParse_V6_011_BrokenParts(t *testing.T) {
 // A reused query keeps nothing from the previous message.
 func TestParseInto_UsesMemoryAgain(t *testing.T) {
 	var q dhcp6.Query
-	first, second := []byte(nested(2)), []byte("\x01\x67\x00\x02"+option(optClientID, duid))
+	first, second := []byte(nested(2)), []byte("\x01\x67\x00\x02"+option(opt6.ClientID, duid))
 	if err := errors.Join(ParseInto(&q, first), ParseInto(&q, second)); err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +197,7 @@ func unwrap(t *testing.T, b []byte, n int) []byte {
 			if !ok {
 				t.Fatalf("no message in %x", rest)
 			}
-			if rest = next; o.Code == optRelayMessage {
+			if rest = next; o.Code == opt6.RelayMessage {
 				b = o.Data
 			}
 		}

@@ -6,12 +6,7 @@ import (
 
 	"port67/server/dhcp"
 	"port67/server/dhcp6"
-)
-
-// The options that only Look reads.
-const (
-	optInterfaceID = 18
-	optLinkLayer   = 79 // the client's hardware address, as a relay agent saw it (RFC 6939)
+	"port67/storage/option/opt6"
 )
 
 // Peek returns the kind and purpose of the client's message in b, and reads only the relay messages around
@@ -53,7 +48,7 @@ func Look(b []byte) dhcp.PacketSummary {
 		if !ok {
 			break
 		}
-		if o.Code == optClientID {
+		if o.Code == opt6.ClientID {
 			g.Client = o.Data
 			break
 		}
@@ -84,11 +79,11 @@ func peel(b []byte) (r layer) {
 			break
 		}
 		switch o.Code {
-		case optRelayMessage:
+		case opt6.RelayMessage:
 			r.message = o.Data
-		case optInterfaceID:
+		case opt6.InterfaceID:
 			r.circuit = o.Data
-		case optLinkLayer:
+		case opt6.LinkLayer:
 			if len(o.Data) > 2 { // The first two octets are the hardware type.
 				r.hardware = o.Data[2:]
 			}

@@ -6,10 +6,11 @@ import (
 
 	"port67/server/dhcp"
 	"port67/server/dhcp6"
+	"port67/storage/option/opt6"
 )
 
 func TestPeek(t *testing.T) {
-	solicit := "\x01\x67\x00\x01" + option(optClientID, duid)
+	solicit := "\x01\x67\x00\x01" + option(opt6.ClientID, duid)
 	for name, test := range map[string]struct {
 		b       string
 		kind    dhcp6.MessageType

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // bootFields returns the header fields for network boot, and where they come from.
@@ -40,9 +41,9 @@ func (x *Explanation) fileFrom(levels []config.Level) string {
 	if e.BootFile != "" {
 		return config.Origin(levels, func(s *config.Settings) bool { return s.BootFile != "" })
 	}
-	if file, _ := e.Option(codeBootFile); string(file) == x.Trace.Message.File {
+	if file, _ := e.Option(opt4.BootFile); string(file) == x.Trace.Message.File {
 		return "option boot-file-name in " +
-			strings.Join(config.OptionOrigins(levels, codeBootFile, x.Trace.Decision.Classes), ", ")
+			strings.Join(config.OptionOrigins(levels, opt4.BootFile, x.Trace.Decision.Classes), ", ")
 	}
 	return "copied from the message"
 }

@@ -17,6 +17,9 @@ import (
 	"cmp"
 	"errors"
 	"net/netip"
+	"slices"
+	"time"
+
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
 	"port67/server/dhcp/turn"
@@ -24,9 +27,8 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 	"port67/storage/shortage"
-	"slices"
-	"time"
 )
 
 // Explanation is the result of a dry run: how this node would answer a message, and why. Its methods describe
@@ -212,7 +214,7 @@ func testError(errs []error, class string) (string, bool) {
 
 // Asked returns the address that the client requests or uses, or "".
 func (x *Explanation) Asked() string {
-	if a, ok := x.Query.Options.Get(codeAsked); ok && len(a) == 4 {
+	if a, ok := x.Query.Options.Get(opt4.RequestedAddress); ok && len(a) == 4 {
 		return netip.AddrFrom4([4]byte(a)).String()
 	}
 	if x.Query.CIAddr.IsUnspecified() {

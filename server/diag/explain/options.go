@@ -8,6 +8,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // RungLine is an address or a pool that was considered. The rungs are the sources of addresses in the order
@@ -204,31 +205,6 @@ func (x *Explanation) Options() []OptionLine {
 	return out
 }
 
-// Codes of options whose values can have a source other than the options in the configuration.
-const (
-	codeMask       = 1
-	codeHostname   = 12
-	codeBroadcast  = 28
-	codeVendor     = 43
-	codeAsked      = 50
-	codeLease      = 51
-	codeType       = 53
-	codeServer     = 54
-	codeMessage    = 56
-	codeT1         = 58
-	codeT2         = 59
-	codeClass      = 60
-	codeClientID   = 61
-	codeTFTPServer = 66
-	codeBootFile   = 67
-	codeRapid      = 80
-	codeRelayInfo  = 82
-	codeMachine    = 97
-	codeSelection  = 118
-	codeRoutes     = 121
-	codeMSRoutes   = 249
-)
-
 // whyNot explains why a requested or configured option is not in the reply.
 func (x *Explanation) whyNot(levels []config.Level, code uint8, set bool) string {
 	if x.Trace.Effective.NeverSend[code] {
@@ -256,35 +232,35 @@ func (x *Explanation) optionFrom(levels []config.Level, code uint8) string {
 		return word + " (" + config.Origin(levels, set) + ")"
 	}
 	switch code {
-	case codeType, codeServer, codeMessage, codeRapid:
+	case opt4.MessageType, opt4.ServerID, opt4.Message, opt4.RapidCommit:
 		return "the protocol"
-	case codeClientID, codeRelayInfo, codeSelection:
+	case opt4.ClientID, opt4.RelayInfo, opt4.SubnetSelection:
 		return "copied from the message"
-	case codeLease:
+	case opt4.LeaseTime:
 		return "lease time"
-	case codeT1:
+	case opt4.T1:
 		return setting("t1", setsT1)
-	case codeT2:
+	case opt4.T2:
 		return setting("t2", setsT2)
 	}
 	if from := config.OptionOrigins(levels, code, x.Trace.Decision.Classes); len(from) > 0 {
 		return strings.Join(from, ", ")
 	}
 	switch code {
-	case codeMask, codeBroadcast:
+	case opt4.SubnetMask, opt4.Broadcast:
 		return "the subnet's prefix"
-	case codeHostname:
+	case opt4.Hostname:
 		return "host name of the reservation"
-	case codeTFTPServer:
+	case opt4.TFTPServer:
 		if x.Trace.Effective != nil && x.Trace.Effective.ServerName == "" {
 			return setting("next-server", setsNextServer)
 		}
 		return setting("server-name", func(s *config.Settings) bool { return s.ServerName != "" })
-	case codeBootFile:
+	case opt4.BootFile:
 		return setting("boot-file-name", func(s *config.Settings) bool { return s.BootFile != "" })
-	case codeMSRoutes:
-		return strings.Join(config.OptionOrigins(levels, codeRoutes, x.Trace.Decision.Classes), ", ")
-	case codeClass, codeVendor, codeMachine:
+	case opt4.MSRoutes:
+		return strings.Join(config.OptionOrigins(levels, opt4.Routes, x.Trace.Decision.Classes), ", ")
+	case opt4.VendorClass, opt4.VendorOptions, opt4.MachineID:
 		return "needed by network boot firmware"
 	}
 	if x.Trace.Effective == nil {

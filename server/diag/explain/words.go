@@ -17,6 +17,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // Line is one step of an explanation, with its topic.
@@ -378,7 +379,7 @@ func (x *Explanation) times() []Line {
 		return describeBound(x.timeLevels(d, written), d, written)
 	}
 	asked := "the client asks for none"
-	if b, _ := x.Query.Options.Get(codeLease); len(b) == 4 {
+	if b, _ := x.Query.Options.Get(opt4.LeaseTime); len(b) == 4 {
 		asked = "the client asks for " + config.FormatSeconds(lease.Seconds(binary.BigEndian.Uint32(b)))
 	}
 	longest := bound(e.LeaseMax, func(l *config.LeaseTimes) *lease.Seconds { return l.Max })
@@ -388,7 +389,7 @@ func (x *Explanation) times() []Line {
 	text := fmt.Sprintf("%s: %s; default %s (%s), from %s to %s", config.FormatSeconds(told), asked,
 		config.FormatSeconds(e.LeaseDefault), usual,
 		bound(e.LeaseMin, func(l *config.LeaseTimes) *lease.Seconds { return l.Min }), longest)
-	if b, _ := x.Query.Options.Get(codeLease); len(b) != 4 && told != e.LeaseDefault {
+	if b, _ := x.Query.Options.Get(opt4.LeaseTime); len(b) != 4 && told != e.LeaseDefault {
 		text += "; this is the remaining time of the lease or its booking"
 	}
 	timer := func(share config.Permille, after lease.Seconds) string {

@@ -13,19 +13,8 @@ import (
 	"port67/server/dhcp6/wire6"
 	"port67/server/diag/search"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
-
-// The DHCPv4 options that this package reads (RFC 2132, RFC 3046).
-const (
-	optRequestedAddress = 50
-	optVendorClass      = 60
-	optClientID         = 61
-	optRelayInfo        = 82
-)
-
-// The DHCPv6 options with the vendor classes (RFC 9915 §21.16), and with the architecture of a client that
-// boots over the network (RFC 5970 §3.3).
-const optVendorClass6, optArchitecture6 = 16, 61
 
 // Client identifies the sender of a message. In DHCPv4 it consists of both the hardware address and the
 // client identifier, so that machines that share an identifier have a message each. It points into the
@@ -40,7 +29,7 @@ type Client struct {
 
 // ClientOf4 returns the sender of a DHCPv4 message.
 func ClientOf4(q *dhcp4.Query) Client {
-	id, _ := q.Options.Get(optClientID)
+	id, _ := q.Options.Get(opt4.ClientID)
 	if len(id) < dhcp4.ClientIDLenMin || len(id) > math.MaxUint8 {
 		id = nil
 	}
@@ -138,7 +127,7 @@ func sender6(q *dhcp6.Query, m *Message) (d Details) {
 }
 
 func details4(q *dhcp4.Query) Details {
-	info, _ := q.Options.Get(optRelayInfo)
+	info, _ := q.Options.Get(opt4.RelayInfo)
 	d := sender4(q)
 	d.Type = q.Type.Word()
 	d.XID = q.XID
@@ -148,13 +137,13 @@ func details4(q *dhcp4.Query) Details {
 	d.Phase = phase4(q)
 	d.Kind = kind4(q)
 	d.setSentNames(q.SentNames())
-	class, _ := q.Options.Get(optVendorClass)
+	class, _ := q.Options.Get(opt4.VendorClass)
 	d.VendorClass = string(class)
 	if q.Relayed() {
 		d.Relay = q.GIAddr
 	}
 	if d.Address = q.CIAddr; q.CIAddr.IsUnspecified() {
-		requested, _ := q.Options.Get(optRequestedAddress)
+		requested, _ := q.Options.Get(opt4.RequestedAddress)
 		d.Address, _ = netip.AddrFromSlice(requested)
 	}
 	if server, ok := q.ServerID(); ok {

@@ -8,6 +8,8 @@ import (
 
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // Phase is the part of a client's life to which a message belongs. A renewal shows neither the relay agent
@@ -47,7 +49,7 @@ func phase6(q *dhcp6.Query) Phase {
 // architecture.
 func kind4(q *dhcp4.Query) uint16 {
 	var sum uint32
-	for _, code := range [...]uint8{55, optVendorClass, 77, 93} {
+	for _, code := range [...]uint8{55, opt4.VendorClass, 77, 93} {
 		data, _ := q.Options.Get(code)
 		sum = crc32.Update(sum, crc32.IEEETable, data)
 	}
@@ -57,7 +59,7 @@ func kind4(q *dhcp4.Query) uint16 {
 // kind6 is kind4 for DHCPv6.
 func kind6(q *dhcp6.Query) uint16 {
 	var sum uint32
-	for _, code := range [...]uint16{6, optVendorClass6, 15, optArchitecture6} {
+	for _, code := range [...]uint16{6, opt6.VendorClass, 15, opt6.Architecture} {
 		data, _ := q.Option(code)
 		sum = crc32.Update(sum, crc32.IEEETable, data)
 	}

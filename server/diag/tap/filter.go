@@ -11,6 +11,7 @@ import (
 	"port67/server/dhcp6"
 	"port67/server/dhcp6/wire6"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // Filter selects the messages that match all of its non-zero fields.
@@ -20,8 +21,6 @@ type Filter struct {
 	ClientID  []byte     // option 61, or the DUID
 	Address   netip.Addr // an address that the client has, requests, is given, or sends from
 }
-
-const optionRequested = 50
 
 // match reports whether m passes the filter. It parses as little as possible, because it delays the node.
 func (f *Filter) match(m *Message) bool {
@@ -57,7 +56,7 @@ func (f *Filter) named(m *Message) bool {
 			return false
 		}
 	}
-	asked, _ := q.Options.Get(optionRequested)
+	asked, _ := q.Options.Get(opt4.RequestedAddress)
 	return f.Address == q.CIAddr || f.Address == q.YIAddr || bytes.Equal(asked, f.Address.AsSlice())
 }
 

@@ -14,6 +14,8 @@ import (
 	"port67/server/dhcp6"
 	"port67/server/diag/delivery"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // Record describes an exchange of either protocol that has ended.
@@ -114,7 +116,6 @@ func step4(q *dhcp4.Query) step {
 
 // Read4 enters a DHCPv4 exchange, if its client has no address yet, or cannot renew its lease.
 func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
-	const requestList, vendorClass, userClass = 55, 60, 77
 	if step4(q) == 0 || !r.tells(step4(q)) {
 		return
 	}
@@ -128,7 +129,7 @@ func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
 	if m.key == "" {
 		m.key, _ = q.ClientKey()
 	}
-	for _, code := range [...]uint8{requestList, vendorClass, userClass} {
+	for _, code := range [...]uint8{opt4.ParameterList, opt4.VendorClass, opt4.UserClass} {
 		data, _ := q.Options.Get(code)
 		m.program = crc32.Update(m.program, crc32.IEEETable, data)
 	}
@@ -188,7 +189,6 @@ func step6(q *dhcp6.Query) step {
 // entry of its own, even if it gets an address. Its renewals count, because it sends no other message while
 // it has an address.
 func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix outcome.Outcome) {
-	const requestList, userClass, vendorClass = 6, 15, 16
 	if step6(q) == 0 || !r.tells(step6(q)) {
 		return
 	}
@@ -198,7 +198,7 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	m.classes = d.Classes
 	m.relay = q.RelayAddress(r.Ingress.Src.Addr())
 	m.Prefixes = !q.Has(dhcp6.IANA) && (m.Outcome.LacksAddress() || m.Outcome == outcome.OverLimit)
-	for _, code := range [...]uint16{requestList, userClass, vendorClass} {
+	for _, code := range [...]uint16{opt6.ORO, opt6.UserClass, opt6.VendorClass} {
 		data, _ := q.Option(code)
 		m.program = crc32.Update(m.program, crc32.IEEETable, data)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // A name leads to one network card in each protocol, even if several cards send the same DUID or client
@@ -79,9 +80,6 @@ func (s *Basis) routedInstead(all []claim, last *claim) *claim {
 	})
 }
 
-// The options that give a client its default route.
-const optRouters, optClasslessRoutes = 3, 121
-
 // hasRouter reports whether the subnet or the pool of a gives its clients a default route.
 func (s *Basis) hasRouter(a netip.Addr) bool {
 	sub, ok := s.config.SubnetOf(a)
@@ -90,9 +88,9 @@ func (s *Basis) hasRouter(a netip.Addr) bool {
 	}
 	pool, _ := sub.PoolOf(a)
 	e := s.config.EffectiveFor(sub, pool, nil, nil)
-	routers, _ := e.Option(optRouters)
-	routes, _ := e.Option(optClasslessRoutes)
-	return len(routers) > 0 && !e.NeverSend[optRouters] || config.HasDefaultRoute(routes)
+	routers, _ := e.Option(opt4.Routers)
+	routes, _ := e.Option(opt4.Routes)
+	return len(routers) > 0 && !e.NeverSend[opt4.Routers] || config.HasDefaultRoute(routes)
 }
 
 // newest returns the most recent claim for which meant is true, or nil.

@@ -8,6 +8,7 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // If two hosts use one name, one of them gets it for both protocols. Hosts are distinguished by hardware
@@ -67,8 +68,8 @@ func TestWinners_PreferARouter(t *testing.T) {
 		return config.Subnet{Prefix: netip.MustParsePrefix(prefix), Settings: config.Settings{Options: options}}
 	}
 	conf, problems := config.Compile(&config.Config{Subnets: []config.Subnet{
-		with("10.67.0.0/24", config.Option{Code: optRouters, Data: []byte{10, 67, 0, 1}}),
-		with("10.68.0.0/24", config.Option{Code: optClasslessRoutes, Data: []byte{0, 10, 68, 0, 1}}),
+		with("10.67.0.0/24", config.Option{Code: opt4.Routers, Data: []byte{10, 67, 0, 1}}),
+		with("10.68.0.0/24", config.Option{Code: opt4.Routes, Data: []byte{0, 10, 68, 0, 1}}),
 		with("10.69.0.0/24"),
 	}})
 	if len(problems) > 0 {

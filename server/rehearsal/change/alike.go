@@ -15,10 +15,8 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
-
-// The DHCPv4 options whose values differ from client to client.
-const optHostname, optAddress, optClientID, optFQDN, optRelayInfo = 12, 50, 61, 81, 82
 
 // optionsRoom is the number of octets for settings and echoed options that fit into every reply.
 const optionsRoom = 260
@@ -211,11 +209,11 @@ func (k *kinds) write(m *rehearsal.Message, l *lease.Lease) {
 	for _, o := range q.Options.All() {
 		common := o.Data
 		switch o.Code {
-		case optHostname, optAddress:
+		case opt4.Hostname, opt4.RequestedAddress:
 			common = nil
-		case optClientID, optFQDN: // The first octet has the type or the flags.
+		case opt4.ClientID, opt4.FQDN: // The first octet has the type or the flags.
 			common = o.Data[:min(1, len(o.Data))]
-		case optRelayInfo:
+		case opt4.RelayInfo:
 			common = nil
 			k.writeRelayInfo(o.Data)
 		}
@@ -243,7 +241,7 @@ func (k *kinds) writeRelayInfo(info []byte) {
 		}
 		k.writeValue(code, value)
 	}
-	k.writeValue(optRelayInfo, info)
+	k.writeValue(opt4.RelayInfo, info)
 }
 
 // writeClasses adds the classes of the parsed message m to the hash. Their tests can read personal values.
@@ -252,7 +250,7 @@ func (k *kinds) writeClasses(m *rehearsal.Message, l *lease.Lease) {
 		return
 	}
 	q, in := &k.query, &m.Ingress
-	info, sent := q.Options.Get(optRelayInfo)
+	info, sent := q.Options.Get(opt4.RelayInfo)
 	if !sent && !q.Relayed() && q.CIAddr == l.Addr {
 		info = []byte(l.RelayInfo)
 	}

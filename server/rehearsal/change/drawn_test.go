@@ -17,6 +17,8 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 	"port67/storage/reservation"
 	"port67/storage/storagetest"
 )
@@ -189,11 +191,11 @@ func (d *drawing) start(node *rehearsal.Stage, n int) rehearsal.Message {
 		Delegation: draw("router", 2) == 0, Inform: draw("informs", 12) == 0,
 		Options: []rehearsal.Option{{Code: 55, Data: []byte{1, 3, 6, 15, 66, 67}}},
 	}
-	name := rehearsal.Option{Code: optFQDN, Data: []byte("\x01\x00\x00pc")}
+	name := rehearsal.Option{Code: opt4.FQDN, Data: []byte("\x01\x00\x00pc")}
 	if inSubnet.Is6() {
 		c.DUID = append([]byte{0, 3, 0, 1}, c.Hardware...)
-		c.Options = []rehearsal.Option{{Code: 6, Data: []byte{0, 23, 0, optFQDN6}}}
-		name = rehearsal.Option{Code: optFQDN6, Data: []byte("\x01\x02pc")}
+		c.Options = []rehearsal.Option{{Code: 6, Data: []byte{0, 23, 0, opt6.FQDN}}}
+		name = rehearsal.Option{Code: opt6.FQDN, Data: []byte("\x01\x02pc")}
 		foreign = netip.MustParseAddr("2001:db8:99::1")
 	}
 	if draw("name", 3) == 0 {
@@ -208,7 +210,7 @@ func (d *drawing) start(node *rehearsal.Stage, n int) rehearsal.Message {
 		c.CircuitID = inSubnet.AsSlice()
 	case way == 2 && inSubnet.Is4():
 		c.Relay = foreign
-		c.Options = append(c.Options, rehearsal.Option{Code: optSubnetSelection, Data: inSubnet.AsSlice()})
+		c.Options = append(c.Options, rehearsal.Option{Code: opt4.SubnetSelection, Data: inSubnet.AsSlice()})
 	case way == 3 || way == 4:
 		c.Relay = netip.Addr{}
 		c.CircuitID = nil

@@ -7,6 +7,7 @@ import (
 
 	"port67/server/dhcp4/wire4"
 	"port67/server/rehearsal"
+	"port67/storage/option/opt4"
 )
 
 // explainLosses completes Result.Holders. A holder without a different address only has to rebind.
@@ -41,15 +42,12 @@ func (r *run) spared(leases []rehearsal.Lease) []rehearsal.Lease {
 	})
 }
 
-// The DHCPv4 options that tell a client its router, and the client's list of requested options.
-const optRouters, optClasslessRoutes, optRequested = 3, 121, 55
-
 // checkRouter notes the subnet of the current answer if a relayed client requests a router in vain. That is
 // no news if the client already gets an address without a router.
 func (r *run) checkRouter(c *client) {
 	lacks := func(a *rehearsal.Answer) bool {
 		return a.HasAddress() && !slices.ContainsFunc(a.Options, func(o rehearsal.Option) bool {
-			return o.Code == optRouters || o.Code == optClasslessRoutes
+			return o.Code == opt4.Routers || o.Code == opt4.Routes
 		})
 	}
 	c = cmp.Or(c.start, c)
@@ -61,7 +59,7 @@ func (r *run) checkRouter(c *client) {
 		return
 	}
 	if q, err := wire4.Parse(c.Payload); err == nil {
-		if requested, _ := q.Options.Get(optRequested); slices.Contains(requested, optRouters) {
+		if requested, _ := q.Options.Get(opt4.ParameterList); slices.Contains(requested, opt4.Routers) {
 			r.result.Unrouted[sub.Prefix] = c.Relay
 		}
 	}

@@ -12,10 +12,12 @@ import (
 	"port67/server/diag/lastseen"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // The options by which a message selects a link, and the DHCPv6 option that requests a DNS name.
-const optSubnetSelection, subOptionLinkSelection, optInterfaceID6, optFQDN6 = 118, 5, 18, 39
+const subOptionLinkSelection = 5
 
 // noLink stands for the link of the clients whose link is unknown. They are always played.
 const noLink = ""
@@ -162,7 +164,7 @@ func (w *ways) hasOneLease(l *config.Link) bool {
 
 func (w *ways) addMessage4(home *config.Link, c *client) {
 	_ = wire4.ParseInto(&w.q4, c.Payload) // The message of a client is well-formed.
-	if wanted, ok := w.q4.Options.Get(optSubnetSelection); ok {
+	if wanted, ok := w.q4.Options.Get(opt4.SubnetSelection); ok {
 		a, _ := netip.AddrFromSlice(wanted)
 		w.joinAt(home, a)
 	}
@@ -175,7 +177,7 @@ func (w *ways) addMessage4(home *config.Link, c *client) {
 	if server, ok := w.q4.ServerID(); ok {
 		w.addServer(server)
 	}
-	if _, asks := w.q4.Options.Get(optFQDN); asks {
+	if _, asks := w.q4.Options.Get(opt4.FQDN); asks {
 		w.addName(home)
 	}
 }
@@ -183,7 +185,7 @@ func (w *ways) addMessage4(home *config.Link, c *client) {
 func (w *ways) addMessage6(home *config.Link, c *client) {
 	_ = wire6.ParseInto(&w.q6, c.Payload) // The message of a client is well-formed.
 	for i := range w.q6.Relays {
-		if id, ok := w.q6.Relays[i].Option(optInterfaceID6); ok {
+		if id, ok := w.q6.Relays[i].Option(opt6.InterfaceID); ok {
 			w.JoinInterfaceID(nameOfLink(home), id)
 		}
 	}
@@ -191,7 +193,7 @@ func (w *ways) addMessage6(home *config.Link, c *client) {
 		w.joinAt(home, src)
 		w.joinInterface(home, c)
 	}
-	if _, asks := w.q6.Option(optFQDN6); asks {
+	if _, asks := w.q6.Option(opt6.FQDN); asks {
 		w.addName(home)
 	}
 }

@@ -14,14 +14,9 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
-)
-
-// The options that have a key of their own, or that belong to one exchange.
-const (
-	optHostname, optRequest, optVendorClass, optClientID = 12, 55, 60, 61
-	optServerName, optBootFile, optUserClass, optArch    = 66, 67, 77, 93
-	opt6Request, opt6Name                                = 6, 39
 )
 
 // entry is a key of the file with its value. group is options or options6 for an option, otherwise empty.
@@ -113,9 +108,9 @@ func findOption(d *option.Definitions, e entry) (version, uint16, error) {
 // ofExchange reports whether an option of a client belongs to one exchange or has a key of its own.
 func ofExchange(v version, code uint16) bool {
 	if v == 4 {
-		return slices.Contains([]uint16{50, 52, 53, 54, optRequest, 80, 82, 118}, code)
+		return slices.Contains([]uint16{50, 52, 53, 54, opt4.ParameterList, 80, 82, 118}, code)
 	}
-	return slices.Contains([]uint16{1, 2, 3, opt6Request, 8, 9, 14, 25}, code)
+	return slices.Contains([]uint16{1, 2, 3, opt6.ORO, 8, 9, 14, 25}, code)
 }
 
 // set adds one key to the description, and returns the IP version that the key requires.
@@ -149,17 +144,17 @@ func (c *client) set(d *option.Definitions, e entry) (version, error) {
 		return 0, err
 	case "client-id":
 		id, err := config.ParseClientID(s)
-		add(optClientID, id)
+		add(opt4.ClientID, id)
 		return 4, err
 	case "vendor-class":
-		add(optVendorClass, []byte(s))
+		add(opt4.VendorClass, []byte(s))
 		return 4, nil
 	case "user-class":
-		add(optUserClass, []byte(s))
+		add(opt4.UserClass, []byte(s))
 		return 4, nil
 	case "arch":
 		n, err := number(s, 16)
-		add(optArch, binary.BigEndian.AppendUint16(nil, uint16(n)))
+		add(opt4.Architecture, binary.BigEndian.AppendUint16(nil, uint16(n)))
 		return 4, err
 	case "hostname":
 		c.hostname = s
@@ -287,12 +282,12 @@ func (c *client) description(v version, tested []*value) rehearsal.Description {
 		list = append(list, byte(code))
 	}
 	if v == 6 {
-		add(opt6Request, list, len(list) > 0)
-		add(opt6Name, append([]byte{0}, dhcp.HostnameLabels(c.hostname)...), c.hostname != "")
+		add(opt6.ORO, list, len(list) > 0)
+		add(opt6.FQDN, append([]byte{0}, dhcp.HostnameLabels(c.hostname)...), c.hostname != "")
 		return d
 	}
-	add(optRequest, list, len(list) > 0)
-	add(optHostname, []byte(c.hostname), c.hostname != "")
+	add(opt4.ParameterList, list, len(list) > 0)
+	add(opt4.Hostname, []byte(c.hostname), c.hostname != "")
 	return d
 }
 

@@ -16,6 +16,8 @@ import (
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 	"port67/storage/option6"
 )
 
@@ -117,8 +119,8 @@ func (t *Traffic) read(s *sample, m *rehearsal.Message) (at []netip.Addr, ok boo
 	if wire4.ParseInto(q, m.Payload) != nil || s.inform != (q.Type == dhcp4.Inform) {
 		return nil, false
 	}
-	vendor, _ := q.Options.Get(optVendorClass)
-	user, _ := q.Options.Get(optUserClass)
+	vendor, _ := q.Options.Get(opt4.VendorClass)
+	user, _ := q.Options.Get(opt4.UserClass)
 	if s.stage = string(vendor) + "\x00" + string(user); q.Relayed() || q.CIAddr.IsUnspecified() {
 		s.rank = 2
 	}
@@ -211,23 +213,23 @@ func describe4(d *option.Definitions, q *dhcp4.Query) (out []entry) {
 		out = append(out, entry{key: "message", value: "bootp"})
 	}
 	texts := map[uint8]string{
-		optHostname: "hostname", optVendorClass: "vendor-class", optUserClass: "user-class",
+		opt4.Hostname: "hostname", opt4.VendorClass: "vendor-class", opt4.UserClass: "user-class",
 	}
 	var others []entry
 	for _, o := range q.Options.All() {
 		switch {
 		case len(o.Data) == 0:
-		case o.Code == optRequest:
+		case o.Code == opt4.ParameterList:
 			list := make([]any, len(o.Data))
 			for i, code := range o.Data {
 				list[i] = strconv.Itoa(int(code))
 			}
 			others = append(others, entry{key: "request", value: list})
-		case o.Code == optClientID:
+		case o.Code == opt4.ClientID:
 			out = append(out, entry{key: "client-id", value: hex.EncodeToString(o.Data)})
 		case texts[o.Code] != "" && printable(o.Data):
 			out = append(out, entry{key: texts[o.Code], value: string(o.Data)})
-		case o.Code == optArch && len(o.Data) == 2:
+		case o.Code == opt4.Architecture && len(o.Data) == 2:
 			out = append(out, entry{key: "arch", value: strconv.Itoa(int(binary.BigEndian.Uint16(o.Data)))})
 		case !ofExchange(4, uint16(o.Code)) && o.Code != 51:
 			others = append(others, entry{"options", d.Name(o.Code), d.Value(d.ByCode(o.Code), o.Data, "")})
@@ -245,7 +247,7 @@ func describe6(q *dhcp6.Query) (out []entry) {
 	for _, o := range q.Options {
 		switch def := option6.ByCode(o.Code); {
 		case len(o.Data) == 0 || seen[o.Code]:
-		case o.Code == opt6Request:
+		case o.Code == opt6.ORO:
 			var list []any
 			for b := o.Data; len(b) >= 2; b = b[2:] {
 				list = append(list, strconv.Itoa(int(binary.BigEndian.Uint16(b))))

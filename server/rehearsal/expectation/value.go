@@ -13,6 +13,7 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/option"
+	"port67/storage/option/opt4"
 	"port67/storage/option6"
 )
 
@@ -56,7 +57,7 @@ func newValue(c *config.Compiled, d *option.Definitions, e entry) (v *value, err
 	case e.key == keyPrefix || e.key == keyLength:
 		v.version = 6
 	case e.key == rehearsal.WhatBootFile:
-		v.version, v.code = 4, optBootFile
+		v.version, v.code = 4, opt4.BootFile
 	case e.key == rehearsal.WhatNextServer || e.key == rehearsal.WhatServerName:
 		v.version = 4
 	}
@@ -175,7 +176,7 @@ func testable(v version, code uint16) bool {
 		return option6.Refused(code) == ""
 	}
 	return config.RefusedOption(uint8(code)) == "" &&
-		!slices.Contains([]uint16{50, 55, 57, optClientID, 80, 81, 82, 90, 97, 118, 145}, code)
+		!slices.Contains([]uint16{50, 55, 57, opt4.ClientID, 80, 81, 82, 90, 97, 118, 145}, code)
 }
 
 // decodeOption returns the value of the instances of one option, as in the configuration.
@@ -245,7 +246,7 @@ func (v *value) found(d *option.Definitions, t *rehearsal.Trial) (any, []string)
 		}
 		// An Answer has these options in the fields of the header.
 		key = map[uint16]string{
-			optBootFile: rehearsal.WhatBootFile, optServerName: rehearsal.WhatServerName,
+			opt4.BootFile: rehearsal.WhatBootFile, opt4.TFTPServer: rehearsal.WhatServerName,
 		}[v.code]
 	}
 	items := slices.DeleteFunc(partOf(key, t), func(s string) bool { return s == "" })
@@ -274,7 +275,7 @@ func partOf(key string, t *rehearsal.Trial) (items []string) {
 	case key == rehearsal.WhatBootFile:
 		items = []string{t.BootFile}
 		for _, o := range t.Options { // The option differs from the header, and firmware may use either.
-			if o.Code == optBootFile {
+			if o.Code == opt4.BootFile {
 				items = append(items, string(o.Data))
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 	"port67/storage/reservation"
 )
 
@@ -73,15 +74,13 @@ func optionsFit(r *reservation.Record, sub *config.CompiledSubnet) bool {
 	isFormerMask := func(a netip.Addr) bool {
 		return bits.OnesCount32(binary.BigEndian.Uint32(a.AsSlice())) == r.Subnet.Bits()
 	}
-	return !slices.ContainsFunc(addressesIn(own, optionMask), isFormerMask) &&
+	return !slices.ContainsFunc(addressesIn(own, opt4.SubnetMask), isFormerMask) &&
 		!slices.ContainsFunc(StrayRouters(own, sub.Link), r.Subnet.Contains)
 }
 
-const optionMask, optionRouters = 1, 3
-
 // StrayRouters returns the routers in the options of r, which may be nil, that are not on l.
 func StrayRouters(r *config.Reservation, l *config.Link) []netip.Addr {
-	return slices.DeleteFunc(addressesIn(r, optionRouters), l.Contains)
+	return slices.DeleteFunc(addressesIn(r, opt4.Routers), l.Contains)
 }
 
 // addressesIn returns the IPv4 addresses in one option of r, which may be nil.
