@@ -8,18 +8,19 @@
 //	  leader:         stamp, encode, raft.Apply ──▶ Raft ──▶ replica.Apply ──▶ results, back to the callers
 //	  follower:       Peer.Forward to the leader, whose own proposer does the above
 //
-// A Node connects parts that have one job each. Some parts are separate packages: cluster time (ctime), the
-// members (members), their health (health), the check that this node has lost no data (fence), Raft's RPCs
-// (transport), and certificates (trust). The leader's decisions are pure functions in package policy, which
-// the simulator also calls. The other parts are types of this package:
+// A Node connects parts that have one job each. Some parts are separate packages: cluster time (clustertime),
+// the members (members), their health (health), the check that this node has lost no data (fence), Raft's
+// RPCs (transport), and certificates (trust). The leader's decisions are pure functions in package policy,
+// which the simulator also calls. The other parts are types of this package:
 //
 //	node.go options.go     the parts and options of a Node; its start and shutdown
 //	reads.go               what other packages read: the state, the log, the leader and cluster time
 //	localnode.go           localNode: this node's identity, and whether it serves clients
 //	datafolder.go          dataFolder: the disk and its free space; refuses commands when it is low
 //	certificates.go        certificates: issues and renews node certificates; identifies callers
-//	noquorum.go               what a node serves without a quorum
-//	force.go             the addresses that the leader frees once every member has confirmed
+//	storedlog.go           the entries on the disk, whether or not they are applied
+//	noquorum.go            what a node serves without a quorum
+//	force.go               the addresses that the leader frees once every member has confirmed
 //	authority.go           the replacement of the certificate authority; renewals on request
 //	propose.go forward.go  proposer: commits commands on the leader, or forwards them to the leader
 //	submit.go              proposals for which no goroutine waits
@@ -40,12 +41,13 @@
 //	members.go        memberChanges: operators' changes to members; the current list of members
 //	fence.go          startupCheck: checks whether this node has lost data
 //	rejoin.go         rejoiner: makes a node that has lost data a new member
-//	halves.go         the take-over; one of two voters that stops
+//	takeover.go       the take-over; takerparts.go: what package takeover needs of a node
+//	abstain.go        one of two voters that stops
 //	newhistory.go     the log and the state of a side that continues without the entries of another
 //	setaside.go       the data that this node has given up for such a side
 //	tickets.go        the ticket for an automatic take-over; bids.go: the bids for it
 //	pairdisks.go      one of two voters whose disk is slow or full
-//	old.go            the search for nodes that this cluster has continued without
+//	predecessor.go    the search for nodes that this cluster has continued without
 //	restart.go        restarts: checks installed programs, and restarts one node at a time
 //	status.go         the cluster as this node sees it, and its lease history
 //

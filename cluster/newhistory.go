@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -41,7 +40,7 @@ type useSearch struct {
 	foundAt int64  // seconds since 1970; 0: the log has no such lease
 }
 
-// served implements takeover.Options.Served. The record of service is written only once per second, so the
+// served implements takeover.Service.Served. The record of service is written only once per second, so the
 // log must confirm that a take-over is unused.
 func (n *Node) served() int64 {
 	served, claim := n.former.Served(), n.taker.Claim()
@@ -59,22 +58,21 @@ func (n *Node) served() int64 {
 	}
 	first, _ := n.data.store.FirstIndex()
 	last, _ := n.data.store.LastIndex()
-	for s.next = max(s.next, first); s.foundAt == 0 && s.next <= last; s.next++ {
-		entry, _ := n.storedEntry(s.next) // An unreadable entry has no commands.
-		if slices.ContainsFunc(entry.Commands, isBind) {
+	if s.foundAt != 0 {
+		return max(served, s.foundAt)
+	}
+	for c := range n.storedCommands(max(s.next, first), last) {
+		if _, binds := c.(storage.Bind); binds {
 			s.foundAt = n.Time().Unix()
+			break
 		}
 	}
+	s.next = max(s.next, last+1)
 	return max(served, s.foundAt)
 }
 
-func isBind(c storage.Command) bool {
-	_, is := c.(storage.Bind)
-	return is
-}
-
-// isolate implements takeover.Options.Isolate. The library gets the entry as if a leader had sent it, because
-// a node without a vote never stands for election.
+// isolate implements takeover.Leadership.Isolate. The library gets the entry as if a leader had sent it,
+// because a node without a vote never stands for election.
 func (n *Node) isolate(ctx context.Context, term uint64, running []storage.NodeID) error {
 	var members raft.Configuration
 	for _, id := range running {
@@ -168,7 +166,7 @@ func (n *Node) withhold(claim *peerv1.TakeOverClaim, wall int64) error {
 	return n.raft.Restore(meta, &content, 0)
 }
 
-// cover implements takeover.Options.Cover.
+// cover implements takeover.Leadership.Cover.
 //
 // A recovery is named by an earlier term, so that a later take-over cannot have the same name, and skip its
 // own. If the last term has been used for that, this leader first begins a new one.

@@ -188,8 +188,8 @@ func TestPropose_NoQuorumNoCommit_P10(t *testing.T) {
 	if after := leader.raft.LastIndex(); after != before {
 		t.Errorf("the log has grown from index %d to %d without a quorum", before, after)
 	}
-	if s := leader.Status(); s.LossesBearable != -1 {
-		eventually(t, "quorum gone in Status", func() bool { return leader.Status().LossesBearable == -1 })
+	if s := leader.Status(); s.FailureTolerance != -1 {
+		eventually(t, "quorum gone in Status", func() bool { return leader.Status().FailureTolerance == -1 })
 	}
 	others[0].relisten()
 	others[0].start()

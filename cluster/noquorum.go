@@ -3,13 +3,9 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"strconv"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"port67/cluster/logcodec"
 	"port67/internal/wallclock"
 	"port67/storage"
 	"port67/storage/noquorum"
@@ -95,16 +91,4 @@ func (n *Node) copyForNoQuorum(applied uint64) (c *noquorum.Copy, err error) {
 	}
 	c = noquorum.Build(state, n.id, committed, log)
 	return c, err
-}
-
-// storedEntry reads an entry from the disk. An entry of the Raft library has no commands.
-func (n *Node) storedEntry(index uint64) (e storage.Entry, err error) {
-	var l raft.Log
-	if err = n.data.store.GetLog(index, &l); err == nil && l.Type == raft.LogCommand {
-		e, err = logcodec.Decode(l.Data)
-	}
-	if err != nil {
-		return e, fmt.Errorf("log entry %d: %w", index, err)
-	}
-	return e, nil
 }

@@ -162,7 +162,7 @@ func (n *Node) restartRefusal(ctx context.Context, id storage.NodeID) string {
 	if st.Yields && i >= 0 {
 		site = site.Yielded(i)
 	}
-	if spared := st.Yields && i >= 0 && site.Answering&^redundancy.Only(i) != 0; st.LossesBearable < 1 &&
+	if spared := st.Yields && i >= 0 && site.Answering&^redundancy.Only(i) != 0; st.FailureTolerance < 1 &&
 		!spared {
 		return "the cluster cannot tolerate the loss of a node; at a quiet time, run systemctl restart port67 there"
 	}

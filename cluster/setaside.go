@@ -52,12 +52,9 @@ func (n *Node) noteOfOutdone() outdoneNote {
 			consider(r.Origin)
 		}
 	})
-	for index := applied + 1; index <= note.lastIndex; index++ {
-		entry, _ := n.storedEntry(index) // An unreadable entry has no commands.
-		for _, c := range entry.Commands {
-			if audited, ok := c.(storage.Audited); ok {
-				consider(audited.Origin)
-			}
+	for c := range n.storedCommands(applied+1, note.lastIndex) {
+		if audited, ok := c.(storage.Audited); ok {
+			consider(audited.Origin.Recorded())
 		}
 	}
 	return note
@@ -73,8 +70,7 @@ func (s *setAside) load(folder *disk.Folder) {
 // compareSetAside is the goroutine that looks for the changes in the data that was set aside in the audit
 // trail of the cluster.
 func (n *Node) compareSetAside(ctx context.Context) error {
-	changes := slices.Compact(n.setAside.note.Changes)
-	if len(changes) == 0 {
+	if len(n.setAside.note.Changes) == 0 {
 		return nil
 	}
 	for !n.InTouch() || n.Barrier(ctx) != nil {
@@ -84,19 +80,31 @@ func (n *Node) compareSetAside(ctx context.Context) error {
 	}
 	var trail access.Trail
 	n.Read(func(v storage.View) { trail = v.Trail() })
-	records := trail.Records()
 	var missed []string
-	for _, c := range changes {
-		same := func(r access.Record) bool { return r.Wall == c.Wall && r.Method == c.Method }
-		forgotten := len(records) > 0 && records[0].Number > 1 && records[0].Wall > c.Wall
-		if !forgotten && !slices.ContainsFunc(records, same) {
-			missed = append(missed, c.Subject+" by "+c.Author+" at "+time.Unix(c.Wall, 0).UTC().Format(time.RFC3339))
-		}
+	for _, c := range missingChanges(n.setAside.note.Changes, trail.Records()) {
+		missed = append(missed, c.Subject+" by "+c.Author+" at "+time.Unix(c.Wall, 0).UTC().Format(time.RFC3339))
 	}
 	if len(missed) > 0 {
 		n.setAside.missed.Store(new(strings.Join(missed, "; ")))
 	}
 	return nil
+}
+
+// missingChanges returns the changes that an audit trail lacks, although it reaches back to their time. Two
+// changes can have the same origin, so a record accounts for only one of them.
+func missingChanges(changes []access.Origin, records []access.Record) (missing []access.Origin) {
+	recorded := map[access.Origin]int{}
+	for i := range records {
+		recorded[records[i].Origin]++
+	}
+	for _, c := range changes {
+		forgotten := len(records) > 0 && records[0].Number > 1 && records[0].Wall > c.Wall
+		if !forgotten && recorded[c] <= 0 {
+			missing = append(missing, c)
+		}
+		recorded[c]--
+	}
+	return slices.Compact(missing)
 }
 
 // describe returns membership.Status.SetAside.

@@ -82,9 +82,9 @@ func (n *Node) Status() membership.Status {
 		s.Members = append(s.Members, m)
 	}
 	s.Arbiter = n.tickets.outlook(&s)
-	s.LossesBearable = -1
+	s.FailureTolerance = -1
 	if alive > len(voters)/2 { // Nothing is lost while a majority can be reached.
-		s.LossesBearable = redundancy.SiteOf(s.Members).Tolerance()
+		s.FailureTolerance = redundancy.SiteOf(s.Members).Tolerance()
 	} else {
 		s.Members = n.withOwnRole(s.Members)
 		s.Doubt, s.Obstacle = n.taker.Forecast(redundancy.SiteOf(s.Members))

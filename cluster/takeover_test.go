@@ -35,7 +35,7 @@ func TestSurvivor_ItsFolderHasTheSnapshotAndTheLog(t *testing.T) {
 	}
 	survivor.relisten()
 	survivor.start()
-	if s := survivor.Status(); s.Unapplied < 5 || s.LossesBearable >= 0 || len(s.Members) != 3 {
+	if s := survivor.Status(); s.Unapplied < 5 || s.FailureTolerance >= 0 || len(s.Members) != 3 {
 		t.Errorf("%+v, want 5 or more entries that are not applied, no quorum, and 3 members", s)
 	}
 	_ = survivor.kill()

@@ -102,10 +102,7 @@ func (s *seat) begin(id string) {
 	s.members.Learn(others)
 	s.fence = &startupCheck{Fence: fence.New()}
 	s.fence.Open()
-	s.taker, _ = takeover.New(takeover.Options{
-		Served: func() int64 { return 0 },
-		Others: func() []storage.Node { return nil }, Serving: func() bool { return true },
-	}, nil)
+	s.taker, _ = takeover.New(takeover.Options{Members: noOthers{}, Service: alwaysServing{}}, nil)
 	s.peers, s.data.space = newPeers(s.id, nil, s.members.Addr, s.leader), &spaceMonitor{}
 	s.tickets = newTickets(s.Node, Options{})
 	s.addParts()
@@ -499,3 +496,13 @@ func (c *trio) narrowTo(rate int) {
 	defer c.mu.Unlock()
 	c.rate = rate
 }
+
+// noOthers and alwaysServing are the parts of a node that a Taker without a claim uses.
+type (
+	noOthers      struct{ takerMembers }
+	alwaysServing struct{ takerService }
+)
+
+func (noOthers) Others() []storage.Node { return nil }
+func (alwaysServing) Serving() bool     { return true }
+func (alwaysServing) Served() int64     { return 0 }

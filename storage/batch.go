@@ -17,8 +17,8 @@ type Batch struct {
 // BatchCommandsMax is the maximum number of commands in a Batch: two for each of up to 16 IAs in a message.
 const BatchCommandsMax = 32
 
-// joint carries out a Batch.
-func (s *State) joint(c Batch) Result {
+// batch carries out a Batch.
+func (s *State) batch(c Batch) Result {
 	if s.before(feature.IPv6) {
 		return refuse(WrongLevel, needsLevel)
 	}
@@ -64,8 +64,8 @@ func joins(c Command) bool {
 // Flat returns an entry and its results with each Batch replaced by its commands, for callers that need the
 // effects and not the grouping. Without a Batch, it returns its arguments unchanged.
 func Flat(e Entry, results []Result) (Entry, []Result) {
-	joint := func(c Command) bool { _, ok := Bare(c).(Batch); return ok }
-	if !slices.ContainsFunc(e.Commands, joint) {
+	isBatch := func(c Command) bool { _, ok := Bare(c).(Batch); return ok }
+	if !slices.ContainsFunc(e.Commands, isBatch) {
 		return e, results
 	}
 	flat, parts := Entry{At: e.At}, []Result(nil)

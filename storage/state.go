@@ -9,6 +9,7 @@
 //	state.go                the state, and the cluster's server identifiers
 //	command.go batch.go     commands and their results; several commands for one message
 //	errors.go               the errors of proposing a command
+//	kinds.go                one row for each kind of command
 //	level.go                the feature level that each command needs
 //	apply.go                Apply: one log entry, command by command
 //	bind.go judge.go        whether a client gets the address that it requests
@@ -23,7 +24,7 @@
 //	pinned.go               reservations that are served without a quorum; the waits after them
 //	pinnedclients.go        the identities that get such a reservation
 //	effect.go               what a planned change would do to pinned addresses
-//	passing.go              whether a lease would pass to another identity, for advice
+//	handoveradvice.go       whether a lease would pass to another identity, for advice
 //	splitcard.go            why a card of such a reservation keeps its usual client identifier
 //	provisional.go          leases that may still turn out to belong to firmware
 //	shared.go               the addresses that two machines use now
@@ -56,7 +57,9 @@
 //	view.go                 read-only access to the state; traces of address searches
 //	uncommitted.go          bookings in the last entries of a surviving node's log
 //	replaced.go             the configurations of the last minute before a take-over
-//	snapshot.go encode.go   serialization of the state
+//	snapshot.go             the format of a snapshot
+//	sections.go             the table of its sections; accesssections.go: accounts and the audit trail
+//	coder.go encode.go      the fields of a section, in both directions
 //	fork.go                 a private state that shares its data with a frozen one
 //	digest.go               comparison of states between nodes; consistency checks
 //	formerrules.go          the longer rules of lower feature levels

@@ -69,13 +69,13 @@ func (d *decoder) audited(c *raftlogv1.Audited) storage.Command {
 	return out
 }
 
-func (d *decoder) joint(c *raftlogv1.Joint) storage.Command {
+func (d *decoder) batch(c *raftlogv1.Joint) storage.Command {
 	d.check("Joint", c)
 	var out storage.Batch
 	for _, part := range c.Commands {
 		switch part.GetKind().(type) {
 		case *raftlogv1.Command_Joint, *raftlogv1.Command_Audited:
-			d.corrupt("joint command that contains a nested command")
+			d.corrupt("batch that contains a nested command")
 			return out
 		}
 		out.Commands = append(out.Commands, d.command(part))

@@ -183,7 +183,7 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 	case *raftlogv1.Command_Audited:
 		return d.audited(k.Audited)
 	case *raftlogv1.Command_Joint:
-		return d.joint(k.Joint)
+		return d.batch(k.Joint)
 	case *raftlogv1.Command_PutAccount:
 		c := k.PutAccount
 		d.check("PutAccount", c)

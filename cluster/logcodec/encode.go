@@ -38,8 +38,8 @@ func (e *encoder) audited(m *raftlogv1.Command, c storage.Audited) {
 	}}
 }
 
-func (e *encoder) joint(m *raftlogv1.Command, c storage.Batch) {
-	joint := &raftlogv1.Joint{}
+func (e *encoder) batch(m *raftlogv1.Command, c storage.Batch) {
+	batch := &raftlogv1.Joint{}
 	for _, part := range c.Commands {
 		switch part.(type) {
 		case storage.Batch, storage.Audited:
@@ -51,9 +51,9 @@ func (e *encoder) joint(m *raftlogv1.Command, c storage.Batch) {
 			e.fail(err)
 			return
 		}
-		joint.Commands = append(joint.Commands, inner)
+		batch.Commands = append(batch.Commands, inner)
 	}
-	m.Kind = &raftlogv1.Command_Joint{Joint: joint}
+	m.Kind = &raftlogv1.Command_Joint{Joint: batch}
 }
 
 func (e *encoder) config(c storage.SetConfig) []byte {

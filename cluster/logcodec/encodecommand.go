@@ -123,7 +123,7 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 	case storage.Audited:
 		e.audited(m, c)
 	case storage.Batch:
-		e.joint(m, c)
+		e.batch(m, c)
 	case storage.PutAccount:
 		a := &c.Account
 		p := &raftlogv1.PutAccount{

@@ -168,8 +168,8 @@ func replay(s *storage.State, entries []entry, committed uint64) {
 // noteLeases adds the leases of the addresses that commands may book, unless leases has the address already.
 func noteLeases(leases map[netip.Addr]lease.Lease, v storage.View, commands []storage.Command) {
 	for _, c := range commands {
-		if joint, ok := storage.Bare(c).(storage.Batch); ok {
-			noteLeases(leases, v, joint.Commands)
+		if batch, ok := storage.Bare(c).(storage.Batch); ok {
+			noteLeases(leases, v, batch.Commands)
 		}
 		named, books := bookedAddr(c)
 		if !books {

@@ -18,7 +18,7 @@ func names(c *peerv1.TakeOverClaim, id storage.NodeID) bool {
 // Claim returns the claim that this node shows to the other members, or nil.
 func (t *Taker) Claim() *peerv1.TakeOverClaim {
 	c := t.record.Load().GetClaim()
-	if c.GetYielded() && t.o.Voters()[storage.NodeID(c.GetAbsent()[0])] {
+	if c.GetYielded() && t.o.Log.Voters()[storage.NodeID(c.GetAbsent()[0])] {
 		return nil // The change has failed, or is already undone.
 	}
 	return c
@@ -36,11 +36,11 @@ func (t *Taker) Released() storage.NodeID {
 // TakeOverStatus returns this node's take-over status, for the other members.
 func (t *Taker) TakeOverStatus() *peerv1.Standing {
 	s := &peerv1.Standing{
-		Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving(), Served: t.o.Served(),
+		Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Service.Serving(), Served: t.o.Service.Served(),
 		Outdone: t.IsOutdone(), Dismissed: t.dismissed.Load(),
 	}
 	if c := s.GetClaim(); c != nil {
-		s.Seconds = new(t.o.Seconds(c.GetBegan()))
+		s.Seconds = new(t.o.Service.Seconds(c.GetBegan()))
 		s.Rebuilt = t.isRebuilt(c)
 	}
 	return s
@@ -57,7 +57,7 @@ func (t *Taker) Without(id storage.NodeID) bool { return names(t.Claim(), id) &&
 
 // Alone reports whether this node has continued without some voter, or has stopped because of that.
 func (t *Taker) Alone() bool {
-	voters := t.o.Voters()
+	voters := t.o.Log.Voters()
 	return t.record.Load().GetRival() != "" ||
 		slices.ContainsFunc(t.Claim().GetAbsent(), func(id string) bool { return !voters[storage.NodeID(id)] })
 }
@@ -73,13 +73,13 @@ func (t *Taker) Admits(id storage.NodeID) bool {
 		return false
 	case !names(own, id):
 		return true
-	case !t.o.Serving(): // It may be an old image of the only voter, whose claim the member has once accepted.
+	case !t.o.Service.Serving(): // It may be an old image of the only voter, whose claim the member has once accepted.
 		return false
 	}
-	if n, _ := t.o.Member(id); n.Removed { // The peer port refuses it anyway.
+	if n, _ := t.o.Members.Get(id); n.Removed { // The peer port refuses it anyway.
 		return true
 	}
-	theirs, current := t.o.TakeOverStatusOf(id)
+	theirs, current := t.o.Peers.TakeOverStatus(id)
 	mine, other := t.sides(id, &peerv1.Standing{Claim: own, Accepted: t.record.Load().GetAccepted()}, theirs)
 	return current && !t.running() && !mine.Conflict(other) && !t.Awaits(id, theirs)
 }
@@ -101,7 +101,7 @@ func (t *Taker) Awaits(id storage.NodeID, theirs *peerv1.Standing) bool {
 // that it has replaced. After the earlier take-over, their positions may have passed those of this node.
 func (t *Taker) knowsMore(c *peerv1.TakeOverClaim) bool {
 	for ; names(c, t.o.Self) && !slices.Contains(t.record.Load().GetAccepted(), c.GetId()); c = c.GetEarlier() {
-		if slices.ContainsFunc(c.GetPositions(), t.o.Lost) {
+		if slices.ContainsFunc(c.GetPositions(), t.o.Fence.Lost) {
 			return true
 		}
 	}
@@ -117,8 +117,8 @@ func accept(r *peerv1.TakeOverRecord, c *peerv1.TakeOverClaim) {
 // claimant returns the name of a member whose last known claim is against this node, and whether that member
 // runs and serves.
 func (t *Taker) claimant() (name string, now bool) {
-	for _, n := range t.o.Others() {
-		if s, current := t.o.TakeOverStatusOf(n.ID); names(s.GetClaim(), t.o.Self) {
+	for _, n := range t.o.Members.Others() {
+		if s, current := t.o.Peers.TakeOverStatus(n.ID); names(s.GetClaim(), t.o.Self) {
 			return t.nameOf(n.ID), current && !s.GetHalted() && t.Claim() == nil
 		}
 	}
@@ -130,8 +130,8 @@ func (t *Taker) claimant() (name string, now bool) {
 // recovery has begun. That cannot happen after the claim of a minority.
 func (t *Taker) Doubted(limit uint64) (latest *peerv1.TakeOverClaim) {
 	claims := []*peerv1.TakeOverClaim{t.Claim()}
-	for _, n := range t.o.Others() {
-		s, _ := t.o.TakeOverStatusOf(n.ID)
+	for _, n := range t.o.Members.Others() {
+		s, _ := t.o.Peers.TakeOverStatus(n.ID)
 		if c := s.GetClaim(); !t.Stopped() && !s.GetHalted() && !t.isDismissed(c) && !c.GetMinority() {
 			claims = append(claims, c)
 		}
@@ -151,6 +151,6 @@ func (t *Taker) Unused() bool {
 }
 
 func (t *Taker) nameOf(id storage.NodeID) string {
-	n, _ := t.o.Member(id)
+	n, _ := t.o.Members.Get(id)
 	return cmp.Or(n.Name, string(id))
 }

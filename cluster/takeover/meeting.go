@@ -68,7 +68,7 @@ func (t *Taker) sides(id storage.NodeID, own, theirs *peerv1.Standing) (mine, ot
 
 // isRebuilt reports whether most of this node's voters have joined since its claim began.
 func (t *Taker) isRebuilt(c *peerv1.TakeOverClaim) bool {
-	voters, joined := t.o.Voters(), 0
+	voters, joined := t.o.Log.Voters(), 0
 	for id := range voters {
 		survived := func(p *peerv1.HighWaterMark) bool { return p.GetId() == string(id) }
 		if id != t.o.Self && !names(c, id) && !slices.ContainsFunc(c.GetPositions(), survived) {
@@ -80,7 +80,7 @@ func (t *Taker) isRebuilt(c *peerv1.TakeOverClaim) bool {
 
 // judge returns what this node must do about the take-over status of a member.
 func (t *Taker) judge(id storage.NodeID, theirs *peerv1.Standing) redundancy.Meeting {
-	if n, _ := t.o.Member(id); n.Removed || t.Stopped() || theirs.GetOutdone() || theirs.GetCopy() {
+	if n, _ := t.o.Members.Get(id); n.Removed || t.Stopped() || theirs.GetOutdone() || theirs.GetCopy() {
 		return redundancy.Continue
 	}
 	verdict := t.judgeClaim(id, theirs)
@@ -99,10 +99,10 @@ func (t *Taker) judgeClaim(id storage.NodeID, theirs *peerv1.Standing) redundanc
 		return redundancy.Dismiss
 	}
 	mine, other := t.sides(id, t.StatusFor(id), theirs)
-	leader := t.o.Leader()
-	mine.Seconds = t.o.Seconds(claim.GetBegan())
-	mine.Whole = leader == id || leader == t.o.Self && t.o.Follows(id)
-	mine.Running = t.o.Serving() && t.o.Doubt(false) == ""
+	leader := t.o.Leadership.Leader()
+	mine.Seconds = t.o.Service.Seconds(claim.GetBegan())
+	mine.Whole = leader == id || leader == t.o.Self && t.o.Leadership.Follows(id)
+	mine.Running = t.o.Service.Serving() && t.o.Service.Doubt(false) == ""
 	open := mine.Unseen && !claim.GetYielded()
 	follows := leader != "" && leader != id && leader != t.o.Self // It has marks from after the take-over.
 	return mine.Meet(other, open, open && !follows && t.knowsMore(claim))
@@ -111,10 +111,10 @@ func (t *Taker) judgeClaim(id storage.NodeID, theirs *peerv1.Standing) redundanc
 // isDismissed reports whether c has lost against this node, or against another member.
 func (t *Taker) isDismissed(c *peerv1.TakeOverClaim) bool {
 	dismisses := func(n storage.Node) bool {
-		s, current := t.o.TakeOverStatusOf(n.ID)
+		s, current := t.o.Peers.TakeOverStatus(n.ID)
 		return current && !s.GetOutdone() && s.GetDismissed() == c.GetId()
 	}
-	return c.GetId() != 0 && (t.dismissed.Load() == c.GetId() || slices.ContainsFunc(t.o.Others(), dismisses))
+	return c.GetId() != 0 && (t.dismissed.Load() == c.GetId() || slices.ContainsFunc(t.o.Members.Others(), dismisses))
 }
 
 // Meet judges the take-over status of a member, and acts on the result. answers is true if a node answers at
@@ -137,7 +137,7 @@ func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing, answers bool) {
 
 // appeals reports whether this node, which has lost against c, still waits for the verdicts of its side.
 func (t *Taker) appeals(c *peerv1.TakeOverClaim) bool {
-	if c == nil || !t.o.InTouch() || len(t.o.Voters()) == 1 {
+	if c == nil || !t.o.Leadership.InTouch() || len(t.o.Log.Voters()) == 1 {
 		return false
 	}
 	if d := t.losing.Load(); d != nil && d.claim == c.GetId() {
@@ -167,8 +167,8 @@ func (t *Taker) Rival() string {
 	if !s.isRecent() || t.Stopped() {
 		return ""
 	}
-	n, _ := t.o.Member(s.id)
-	if theirs, _ := t.o.TakeOverStatusOf(s.id); n.Removed || theirs.GetOutdone() {
+	n, _ := t.o.Members.Get(s.id)
+	if theirs, _ := t.o.Peers.TakeOverStatus(s.id); n.Removed || theirs.GetOutdone() {
 		return ""
 	}
 	name := t.nameOf(s.id)
@@ -180,14 +180,14 @@ func (t *Taker) Rival() string {
 // none does, the leader begins one.
 func (t *Taker) cover(ctx context.Context, id storage.NodeID, theirs *peerv1.Standing) bool {
 	mine, other := t.sides(id, t.TakeOverStatus(), theirs)
-	apart := mine.Claims || other.Claims || !t.o.Voters()[id]
+	apart := mine.Claims || other.Claims || !t.o.Log.Voters()[id]
 	// A node of an earlier release only halts.
 	hasLost := theirs.GetOutdone() && apart || theirs.GetHalted() && mine.Conflict(other)
 	served := ServedApart(theirs)
-	if mine.Claims && theirs.GetServed() > mine.Began || !mine.Claims && !t.o.Voters()[id] {
+	if mine.Claims && theirs.GetServed() > mine.Began || !mine.Claims && !t.o.Log.Voters()[id] {
 		served = max(served, theirs.GetServed()) // It may have served without this side before its own claim.
 	}
-	return !hasLost || served == 0 || t.o.InTouch() && t.o.Cover(ctx, t.nameOf(id), served)
+	return !hasLost || served == 0 || t.o.Leadership.InTouch() && t.o.Leadership.Cover(ctx, t.nameOf(id), served)
 }
 
 // ServedApart is redundancy.Side.ServedApart for the first claim that a node still has.
@@ -202,7 +202,7 @@ func ServedApart(s *peerv1.Standing) int64 {
 // MayReplace reports whether a member that is outdone can get a new membership now. It must answer at its
 // address, and a recovery must cover its leases.
 func (t *Taker) MayReplace(ctx context.Context, id storage.NodeID) bool {
-	theirs, current := t.o.TakeOverStatusOf(id)
+	theirs, current := t.o.Peers.TakeOverStatus(id)
 	return current && theirs.GetOutdone() && t.cover(ctx, id, theirs)
 }
 
@@ -219,21 +219,22 @@ func (t *Taker) stop(edit func(*peerv1.TakeOverRecord)) {
 	if t.Stopped() {
 		return
 	}
+	t.o.Service.Record()       // The first status that reports the stop must have the last service too.
 	if t.change(edit) != nil { // The next start finds the cause again.
 		next := proto.CloneOf(t.record.Load())
 		edit(next)
 		t.record.Store(next)
 	}
 	t.haltIfStopped()
-	t.o.Recheck()
+	t.o.Peers.Recheck()
 }
 
 func (t *Taker) haltIfStopped() {
 	switch r := t.record.Load(); {
 	case r.GetRival() != "":
-		t.o.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, r.GetRival()))
+		t.o.Service.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, r.GetRival()))
 	case r.GetOutdoneBy() != "":
-		t.o.Rejoin(fmt.Errorf("nodes have taken over, and the side of %s continues without the data of this node",
+		t.o.Service.Rejoin(fmt.Errorf("nodes have taken over, and the side of %s continues without the data of this node",
 			r.GetOutdoneBy()))
 	}
 }

@@ -21,11 +21,11 @@ const isolatedWithin = 25 * time.Second
 // isUnsure reports whether half of the voters that this node knows need not overlap every majority.
 func (t *Taker) isUnsure(absent []string) bool {
 	old := t.Claim()
-	_, settled := t.o.Committed(t.record.Load().GetCommitted())
+	_, settled := t.o.Log.Committed(t.record.Load().GetCommitted())
 	switch {
 	case old.GetMinority(): // The absent members may have a history of their own.
 		return true
-	case !settled && len(t.o.Voters()) > 1: // The only voter commits what it stores.
+	case !settled && len(t.o.Log.Voters()) > 1: // The only voter commits what it stores.
 		return true
 	}
 	// The leader of an unfinished take-over with other nodes may have taken a vote unnoticed.
@@ -43,20 +43,26 @@ func (t *Taker) hearsStranger() bool {
 	if !s.isRecent() {
 		return false
 	}
-	_, known := t.o.Member(s.id)
+	_, known := t.o.Members.Get(s.id)
 	return !known
 }
 
 // Forecast returns why a take-over by the members of a site without a quorum would begin a recovery. If they
 // cannot take over, obstacle says why, and what to do.
 func (t *Taker) Forecast(site *redundancy.Site) (doubt, obstacle string) {
-	plan, why := site.TakeOver()
-	minority := plan.Minority || t.isUnsure(absentIDs(site, plan))
-	if !t.o.Serving() && !t.hearsStranger() {
+	plan, why := t.assess(site)
+	if !t.o.Service.Serving() && !t.hearsStranger() {
 		why = t.nameOf(t.o.Self) + " has stopped serving, and its data may be incomplete. Run dhcpctl status on " +
 			"another node. If no other node can start, " + restoreAdvice
 	}
-	return t.doubtOf(minority), cmp.Or(why, t.obstacle(minority))
+	return t.doubtOf(plan.Minority), why
+}
+
+// assess returns the take-over by the running members of a site, and why it is impossible, or "".
+func (t *Taker) assess(site *redundancy.Site) (plan redundancy.TakeOver, obstacle string) {
+	plan, why := site.TakeOver()
+	plan.Minority = plan.Minority || t.isUnsure(absentIDs(site, plan))
+	return plan, cmp.Or(why, t.obstacle(plan.Minority))
 }
 
 // doubtOf returns why a take-over by this node would have to begin a recovery, or "".
@@ -64,7 +70,7 @@ func (t *Taker) doubtOf(minority bool) string {
 	if minority {
 		return "the absent nodes may have served without " + t.nameOf(t.o.Self)
 	}
-	return t.o.Doubt(t.hasSign())
+	return t.o.Service.Doubt(t.hasSign())
 }
 
 // restoreAdvice is the way back if no node can take over.
@@ -77,7 +83,7 @@ func (t *Taker) obstacle(minority bool) string {
 		return "a member that " + self + " does not know is running, so the cluster has continued without " + self +
 			". On that member's machine, follow dhcpctl status. Then run dhcpctl cluster remove " + self +
 			" and dhcpctl cluster token there, stop " + self + ", move its data aside, and join with the token"
-	case minority && t.o.Level() < feature.Minorities:
+	case minority && t.o.Log.Level() < feature.Minorities:
 		return "the upgrade to release 1.3.0 is not finalized, and these nodes may lack leases. If you cannot " +
 			"start the other nodes, switch their machines off, and " + restoreAdvice
 	}
@@ -104,10 +110,10 @@ func (t *Taker) joinMinority(ctx context.Context, in *peerv1.TakeOverRequest) (*
 	if err := t.change(func(r *peerv1.TakeOverRecord) { r.Claim = proto.CloneOf(in.GetClaim()) }); err != nil {
 		return nil, err
 	}
-	t.o.Recheck()
-	t.o.Open()
+	t.o.Peers.Recheck()
+	t.o.Fence.Open()
 	end := t.newClaim()
-	end.Positions = []*peerv1.HighWaterMark{t.o.Position()}
+	end.Positions = []*peerv1.HighWaterMark{t.o.Fence.Position()}
 	if !in.GetLeads() {
 		return end, nil
 	}
@@ -118,17 +124,17 @@ func (t *Taker) joinMinority(ctx context.Context, in *peerv1.TakeOverRequest) (*
 	t.o.Logger.Warn("taking over: the running nodes continue with the data of this node",
 		"pools_closed_because", in.GetClaim().GetDoubt(),
 		"remedy", "start the absent nodes only with a connection to this node; they then join by themselves")
-	return end, t.o.Isolate(ctx, in.GetClaim().GetTerm(), running)
+	return end, t.o.Leadership.Isolate(ctx, in.GetClaim().GetTerm(), running)
 }
 
 // JudgesStrangers reports whether this node leads a minority. Its data may be so old that it does not know
 // all absent members, so it shows its claim to unknown members too.
-func (t *Taker) JudgesStrangers() bool { return t.Claim().GetMinority() && t.o.Leads() }
+func (t *Taker) JudgesStrangers() bool { return t.Claim().GetMinority() && t.o.Leadership.Leads() }
 
 // StatusFor returns TakeOverStatus for a member. If that member is unknown, the claim of a minority names it.
 func (t *Taker) StatusFor(id storage.NodeID) *peerv1.Standing {
 	s := t.TakeOverStatus()
-	if _, known := t.o.Member(id); !known && s.GetClaim().GetMinority() {
+	if _, known := t.o.Members.Get(id); !known && s.GetClaim().GetMinority() {
 		s.Claim = proto.CloneOf(s.GetClaim())
 		s.Claim.Absent = append(s.Claim.Absent, string(id))
 	}
@@ -141,7 +147,7 @@ func (t *Taker) DropVoidClaim() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.record.Load().GetClaim()
-	if _, logTerm := t.o.Terms(); !c.GetMinority() || len(c.GetPositions()) > 1 || logTerm > c.GetTerm() {
+	if _, logTerm := t.o.Log.Terms(); !c.GetMinority() || len(c.GetPositions()) > 1 || logTerm > c.GetTerm() {
 		return nil
 	}
 	return t.change(func(r *peerv1.TakeOverRecord) { r.Claim = c.GetEarlier() })

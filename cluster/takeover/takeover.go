@@ -7,6 +7,7 @@
 // log.
 //
 //	takeover.go   the command, and a voter that gives up its vote
+//	node.go       what a Taker needs of its node
 //	minority.go   the steps of a minority
 //	claims.go     the claim, and the members that it keeps out
 //	meeting.go    the verdict if two histories meet, and what follows on both sides
@@ -19,11 +20,14 @@
 //
 //   - A node that exchanges Raft calls with the real member dismisses the claim.
 //   - A node stops only for a side that answers at the member's address.
-//   - A side that has stopped gets a new membership, and causes a recovery, only if it answers there.
+//   - A member that has stopped gets a new membership, and causes a recovery, only if it answers there.
 //
-// The first rule can mislead a node whose machine was frozen, because it believes in its quorum for a few
-// seconds after it resumes. The survivors may then stop instead of this node. With four voters, it may
-// instead follow them and drop entries.
+// A removed or unknown member has no such address. It causes a recovery if it has served clients apart from
+// the cluster, even if it is a copy, because those clients may have addresses of the cluster's pools.
+//
+// The first of the three rules can mislead a node whose machine was frozen, because it believes in its quorum
+// for a few seconds after it resumes. The survivors may then stop instead of this node. With four voters, it
+// may instead follow them and drop entries.
 //
 // This package is a shell.
 package takeover
@@ -32,7 +36,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -46,7 +49,6 @@ import (
 	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
-	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
 )
 
@@ -58,72 +60,6 @@ const (
 	// quorumLingers is the number of seconds for which a node may still believe in a quorum that it has lost.
 	quorumLingers = 5
 )
-
-// Options connect a Taker to its node.
-type Options struct {
-	Self   storage.NodeID
-	Logger *slog.Logger
-
-	// Members returns the members as this node sees them, or an error if it cannot judge them.
-	Members func(context.Context) ([]membership.Member, error)
-	// Voters returns the voters in the latest entry of the log that changes the members.
-	Voters func() map[storage.NodeID]bool
-	// Configuration returns that entry as a text, which differs after each change.
-	Configuration func() string
-	// Ticket returns the ticket of the state.
-	Ticket func() string
-	// Committed returns an index that is known to be committed, given that floor is. settled is true if no later
-	// entry changes the members.
-	Committed func(floor uint64) (index uint64, settled bool)
-	// Terms returns the current term, and the term of the last log entry.
-	Terms func() (term, logTerm uint64)
-	// Position returns this node's own position, and Lost reports whether a member was once ahead of a position.
-	Position func() *peerv1.HighWaterMark
-	Lost     func(*peerv1.HighWaterMark) bool
-	// Doubt is redundancy.Doubt for this node. ServedElsewhere reports whether clients have given a sign that
-	// other nodes serve alone, and may be nil.
-	Doubt           func(servedElsewhere bool) string
-	ServedElsewhere func() bool
-	// Level returns the feature level, even if the node has yet to apply its log.
-	Level func() uint32
-	// Member returns the record of a member, and Others the other members that are not removed.
-	Member func(storage.NodeID) (storage.Node, bool)
-	Others func() []storage.Node
-	// TakeOverStatusOf is mesh.Mesh.TakeOverStatus.
-	TakeOverStatusOf func(storage.NodeID) (s *peerv1.Standing, current bool)
-	// Calls is mesh.Mesh.Calls. Follows reports whether a member has just acknowledged entries of this node.
-	Calls   func(storage.NodeID) bool
-	Follows func(storage.NodeID) bool
-	// Ask calls Join on another member.
-	Ask func(context.Context, storage.NodeID, *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error)
-
-	// Leader returns the leader with which this node is in contact, or "".
-	Leader func() storage.NodeID
-	// EndRecovery ends the recovery of the take-over in a term, if the absent members have the state of this
-	// node. It returns false if it must be called again.
-	EndRecovery func(ctx context.Context, term uint64, absent []string) bool
-	// Cover begins a recovery, unless one has begun since a member last served. It returns false if it must be
-	// called again.
-	Cover func(ctx context.Context, name string, served int64) bool
-	// Isolate appends an entry of a term above term. It leaves only the running members in Raft's
-	// configuration, with this node as the only voter.
-	Isolate func(ctx context.Context, term uint64, running []storage.NodeID) error
-
-	Leads   func() bool // according to Raft
-	InTouch func() bool
-	Serving func() bool
-	Served  func() int64 // as in redundancy.Side
-	Seconds func(since int64) int64
-	Now     func() time.Time
-	Demote  func(context.Context, storage.NodeID) error
-	// Open lets this node vote, although the absent members have not confirmed its data.
-	Open func()
-	// Recheck closes the connections that Admits no longer allows.
-	Recheck func()
-	Halt    func(error)
-	Rejoin  func(error) // halts this node, and makes it a new member
-	Save    func([]byte) error
-}
 
 // Taker is one node's part in take-overs. It is safe for concurrent use.
 type Taker struct {
@@ -179,7 +115,7 @@ func New(o Options, saved []byte) (*Taker, error) {
 func (t *Taker) standsFor(id storage.NodeID) bool {
 	a := t.armed.Load()
 	return a != nil && a.standIn == id && time.Now().Before(a.until) &&
-		a.configuration == t.o.Configuration() && a.terms.hold()
+		a.configuration == t.o.Log.Configuration() && a.terms.hold()
 }
 
 // running reports whether this node counts any absent voter as present now.
@@ -191,21 +127,20 @@ func (t *Taker) running() bool {
 // plan returns the take-over that is possible in this node's view, and the request that describes it.
 func (t *Taker) plan(ctx context.Context,
 ) (*redundancy.Site, redundancy.TakeOver, *peerv1.TakeOverRequest, error) {
-	members, err := t.o.Members(ctx)
+	members, err := t.o.Members.Judged(ctx)
 	if err != nil {
 		return nil, redundancy.TakeOver{}, nil, fmt.Errorf("%w: %w", storage.ErrRefused, err)
 	}
 	site := redundancy.SiteOf(members)
-	plan, why := site.TakeOver()
-	if t.o.Leads() || t.o.InTouch() {
+	plan, why := t.assess(site)
+	if t.o.Leadership.Leads() || t.o.Leadership.InTouch() {
 		why = "this node serves with a majority, or has taken over already, so the cluster needs no take-over; " +
 			"dhcpctl status shows what is left to do"
 	}
 	if name, now := t.claimant(); why == "" && now {
 		why = name + " has continued without this node, and is running: repair the calls between the two"
 	}
-	plan.Minority = plan.Minority || t.isUnsure(absentIDs(site, plan))
-	if why = cmp.Or(why, t.obstacle(plan.Minority)); why != "" {
+	if why != "" {
 		return nil, plan, nil, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
 	request := &peerv1.TakeOverRequest{Claim: t.claimFor(site, plan)}
@@ -233,8 +168,8 @@ func absentIDs(site *redundancy.Site, plan redundancy.TakeOver) (ids []string) {
 func (t *Taker) claimFor(site *redundancy.Site, plan redundancy.TakeOver) *peerv1.TakeOverClaim {
 	claim := t.newClaim()
 	claim.Doubt = t.doubtOf(plan.Minority)
-	claim.Positions = []*peerv1.HighWaterMark{t.o.Position()}
-	claim.Committed, _ = t.o.Committed(t.record.Load().GetCommitted())
+	claim.Positions = []*peerv1.HighWaterMark{t.o.Fence.Position()}
+	claim.Committed, _ = t.o.Log.Committed(t.record.Load().GetCommitted())
 	claim.Absent = absentIDs(site, plan)
 	claimant, _ := t.claimant()
 	claim.Minority = plan.Minority
@@ -254,15 +189,15 @@ func (t *Taker) claimFor(site *redundancy.Site, plan redundancy.TakeOver) *peerv
 
 // newClaim returns a claim with this node's terms that names nobody yet.
 func (t *Taker) newClaim() *peerv1.TakeOverClaim {
-	claim := &peerv1.TakeOverClaim{Id: rand.Uint64() | 1, Began: t.o.Now().Unix()}
-	claim.Term, claim.LogTerm = t.o.Terms()
+	claim := &peerv1.TakeOverClaim{Id: rand.Uint64() | 1, Began: t.o.Service.Now().Unix()}
+	claim.Term, claim.LogTerm = t.o.Log.Terms()
 	return claim
 }
 
 // hasSign reports whether a claim or a client has shown that other nodes have served without this one.
 func (t *Taker) hasSign() bool {
 	name, _ := t.claimant()
-	return name != "" || t.o.ServedElsewhere != nil && t.o.ServedElsewhere()
+	return name != "" || t.o.Service.ServedElsewhere()
 }
 
 // TakeOver makes the running members continue without the absent members. Every running member must see the
@@ -283,10 +218,10 @@ func (t *Taker) TakeOver(ctx context.Context, asked redundancy.TakeOverRequest, 
 	out := redundancy.TakeOverResult{
 		Survivors: site.Names(plan.Survivors), Absent: site.Names(plan.Absent), Withholds: claim.GetMinority(),
 	}
-	if served := t.o.Served(); served != 0 {
+	if served := t.o.Service.Served(); served != 0 {
 		out.Served = served - quorumLingers
 	}
-	if why := out.Decide(asked, claim.GetDoubt(), t.o.Level() >= feature.TakeOverRecovery); why != "" {
+	if why := out.Decide(asked, claim.GetDoubt(), t.o.Log.Level() >= feature.TakeOverRecovery); why != "" {
 		return redundancy.TakeOverResult{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
 	claim.Lasting = claim.GetLasting() || asked.ClosePools
@@ -317,7 +252,7 @@ func (t *Taker) awaitLeader(ctx context.Context, claim *peerv1.TakeOverClaim) er
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for !t.o.InTouch() {
+	for !t.o.Leadership.InTouch() {
 		if !wallclock.Sleep(ctx, pollEvery) {
 			return fmt.Errorf("%w: the running nodes do not serve after %v: run dhcpctl status, and repeat the "+
 				"command on this side only", storage.ErrRefused, patience)
@@ -331,7 +266,7 @@ func (t *Taker) addTerms(claim *peerv1.TakeOverClaim, terms Terms) error {
 	// A ticket proves that the other node has not served alone, whatever clients suggest.
 	if terms.Automatic && !claim.GetMinority() {
 		claimant, _ := t.claimant()
-		claim.Doubt = t.o.Doubt(claimant != "")
+		claim.Doubt = t.o.Service.Doubt(claimant != "")
 	}
 	claim.Automatic = terms.Automatic
 	claim.Doubt = cmp.Or(terms.Doubt, claim.GetDoubt())
@@ -351,21 +286,21 @@ func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, other := range t.Claim().GetAbsent() { // The new claim would replace the one against this member.
-		if n, _ := t.o.Member(storage.NodeID(other)); storage.NodeID(other) != id && !n.Removed {
+		if n, _ := t.o.Members.Get(storage.NodeID(other)); storage.NodeID(other) != id && !n.Removed {
 			return fmt.Errorf("%w: the vote stays while %s is absent: start that node, or remove it",
 				storage.ErrRefused, cmp.Or(n.Name, other))
 		}
 	}
 	claim := t.newClaim()
 	claim.Absent, claim.Yielded = []string{string(id)}, true
-	theirs, _ := t.o.TakeOverStatusOf(id)
+	theirs, _ := t.o.Peers.TakeOverStatus(id)
 	if err := t.change(func(r *peerv1.TakeOverRecord) {
 		r.Claim = claim
 		accept(r, theirs.GetClaim()) // This node has its vote again, so a claim against it is outdated.
 	}); err != nil {
 		return err
 	}
-	return t.o.Demote(ctx, id)
+	return t.o.Leadership.Demote(ctx, id)
 }
 
 // askAll sends a request to the running members, and returns the one with the newest log. The first round
@@ -403,7 +338,7 @@ func (t *Taker) ask(ctx context.Context, n *storage.Node, request *peerv1.TakeOv
 	if n.ID == t.o.Self {
 		return t.join(ctx, request, terms)
 	}
-	theirs, err := t.o.Ask(ctx, n.ID, request)
+	theirs, err := t.o.Peers.Ask(ctx, n.ID, request)
 	if err != nil {
 		return nil, fmt.Errorf("%w: node %s does not agree: %s", storage.ErrRefused, n.Name, err.Error())
 	}
@@ -428,7 +363,7 @@ func (t *Taker) Join(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.T
 
 func (t *Taker) join(ctx context.Context, in *peerv1.TakeOverRequest, terms Terms,
 ) (*peerv1.TakeOverClaim, error) {
-	configuration := t.o.Configuration()
+	configuration := t.o.Log.Configuration()
 	site, plan, own, err := t.plan(ctx)
 	minority := in.GetClaim().GetMinority() || plan.Minority && in.GetValidateOnly()
 	switch {
@@ -441,7 +376,7 @@ func (t *Taker) join(ctx context.Context, in *peerv1.TakeOverRequest, terms Term
 	case !terms.hold(): // A claim that leads to nothing could stop both nodes, if the other one takes over.
 		return nil, fmt.Errorf("%w: the ticket has changed or run out, or this node has just had a leader, or is "+
 			"leaving", storage.ErrRefused)
-	case terms.Holds != nil && !minority && !proto.Equal(in.GetClaim().GetPositions()[0], t.o.Position()):
+	case terms.Holds != nil && !minority && !proto.Equal(in.GetClaim().GetPositions()[0], t.o.Fence.Position()):
 		// The other node would take the claim for that of a node which has lost data, and stop.
 		return nil, fmt.Errorf("%w: the other node has answered meanwhile", storage.ErrRefused)
 	case in.GetValidateOnly():
@@ -455,8 +390,8 @@ func (t *Taker) join(ctx context.Context, in *peerv1.TakeOverRequest, terms Term
 		return nil, err
 	}
 	t.armed.Store(&arming{plan.StandIn, configuration, time.Now().Add(armedFor), terms})
-	t.o.Recheck()
-	t.o.Open()
+	t.o.Peers.Recheck()
+	t.o.Fence.Open()
 	select {
 	case t.wake <- struct{}{}:
 	default:
@@ -492,9 +427,9 @@ func (t *Taker) Run(ctx context.Context) error {
 			t.complete(ctx)
 		case <-wallclock.After(time.Second):
 		}
-		for _, n := range t.o.Others() {
-			if theirs, current := t.o.TakeOverStatusOf(n.ID); current {
-				t.Meet(n.ID, theirs, t.o.Calls(n.ID))
+		for _, n := range t.o.Members.Others() {
+			if theirs, current := t.o.Peers.TakeOverStatus(n.ID); current {
+				t.Meet(n.ID, theirs, t.o.Peers.Calls(n.ID))
 				t.cover(ctx, n.ID, theirs)
 			}
 		}
@@ -509,7 +444,7 @@ func (t *Taker) Run(ctx context.Context) error {
 // node could take over at once after a restart.
 func (t *Taker) Saved() bool { return t.saved.Load() == t.covered() }
 
-func (t *Taker) covered() string { return t.o.Configuration() + t.o.Ticket() }
+func (t *Taker) covered() string { return t.o.Log.Configuration() + t.o.Log.Ticket() }
 
 // complete takes the vote from the absent voter as soon as this node leads.
 func (t *Taker) complete(ctx context.Context) {
@@ -517,9 +452,9 @@ func (t *Taker) complete(ctx context.Context) {
 		if !wallclock.Sleep(ctx, pollEvery) {
 			break
 		}
-		if t.o.Leads() {
+		if t.o.Leadership.Leads() {
 			attempt, cancel := context.WithDeadline(ctx, a.until)
-			_ = t.o.Demote(attempt, a.standIn) // After an error, this or the next leader tries again.
+			_ = t.o.Leadership.Demote(attempt, a.standIn) // After an error, this or the next leader tries again.
 			cancel()
 		}
 	}
@@ -530,21 +465,21 @@ func (t *Taker) complete(ctx context.Context) {
 // unless the claim is Lasting.
 func (t *Taker) overClaim(ctx context.Context) *peerv1.TakeOverClaim {
 	t.mu.Lock() // Release changes the claim first, and then the voters.
-	claim, voters := t.record.Load().GetClaim(), t.o.Voters()
+	claim, voters := t.record.Load().GetClaim(), t.o.Log.Voters()
 	t.mu.Unlock()
-	if claim == nil || !t.o.InTouch() {
+	if claim == nil || !t.o.Leadership.InTouch() {
 		return nil
 	}
 	ends := claim.GetDoubt() != "" && !claim.GetLasting()
 	for _, word := range claim.GetAbsent() {
 		id := storage.NodeID(word)
-		if n, _ := t.o.Member(id); n.Removed {
+		if n, _ := t.o.Members.Get(id); n.Removed {
 			ends = false
 		} else if !voters[id] || !t.Admits(id) {
 			return nil
 		}
 	}
-	if ends && !t.o.EndRecovery(ctx, claim.GetTerm(), claim.GetAbsent()) {
+	if ends && !t.o.Leadership.EndRecovery(ctx, claim.GetTerm(), claim.GetAbsent()) {
 		return nil
 	}
 	return claim
@@ -561,9 +496,9 @@ func (t *Taker) review(renew bool, over *peerv1.TakeOverClaim) bool {
 	t.armed.Store(nil)
 	claim := t.record.Load().GetClaim()
 	if claim != nil {
-		t.o.Recheck()
+		t.o.Peers.Recheck()
 	}
-	index, settled := t.o.Committed(t.record.Load().GetCommitted())
+	index, settled := t.o.Log.Committed(t.record.Load().GetCommitted())
 	if claim != nil && claim == over && settled {
 		claim = nil
 	} else if !renew || !settled {

@@ -56,7 +56,7 @@ func (s standIn) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 		return nil
 	}
 	// After failed calls with entries, the library would wait for up to ten seconds (safety.md G17).
-	for args.PrevLogEntry > 0 && !s.t.Admits(storage.NodeID(id)) && s.t.o.Leads() {
+	for args.PrevLogEntry > 0 && !s.t.Admits(storage.NodeID(id)) && s.t.o.Leadership.Leads() {
 		time.Sleep(pollEvery)
 	}
 	return s.call(id, func() error { return s.Network.AppendEntries(id, to, args, reply) })

@@ -23,7 +23,7 @@ import (
 // pair reduces the cluster to n1 and n2, which have a working arbiter until change is called.
 func pair(change func(*membership.Status)) cause {
 	return seen(func(st *membership.Status) {
-		st.Members, st.LossesBearable, st.Yields = st.Members[:2], 0, true
+		st.Members, st.FailureTolerance, st.Yields = st.Members[:2], 0, true
 		st.Arbiter = membership.Arbiter{
 			Used: true, Ready: true, Checked: 20 * time.Second,
 			CanWin: []storage.NodeID{st.Members[0].Node.ID, st.Members[1].Node.ID},
@@ -43,7 +43,7 @@ func readOnlyArbiter(c *troubled) {
 
 func cutOff(winner string) cause {
 	return pair(func(st *membership.Status) {
-		st.Leader, st.LossesBearable, st.Members[1].Alive = "", -1, false
+		st.Leader, st.FailureTolerance, st.Members[1].Alive = "", -1, false
 		st.Arbiter = membership.Arbiter{Used: true, Obstacle: "n2 is not responding", Winner: winner}
 	})
 }

@@ -194,14 +194,14 @@ func causes() map[string]cause {
 		"no_leader":       seen(func(st *membership.Status) { st.Leader = "" }),
 		"disks_full":      seen(func(st *membership.Status) { st.DisksFull = true }),
 		"commits_stalled": seen(func(st *membership.Status) { st.CommitWait = time.Minute }),
-		"log_unapplied":   seen(func(st *membership.Status) { st.Leader, st.LossesBearable, st.Unapplied = "", -1, 9 }),
+		"log_unapplied":   seen(func(st *membership.Status) { st.Leader, st.FailureTolerance, st.Unapplied = "", -1, 9 }),
 		"disk_full":       seen(func(st *membership.Status) { st.Disk.Free, st.Disk.Total = 90<<20, 1000<<20 }),
 		"disk_low":        seen(func(st *membership.Status) { st.Disk.Free, st.Disk.Total = 120<<20, 1000<<20 }),
-		"no_margin":       seen(func(st *membership.Status) { st.Members, st.LossesBearable = st.Members[:1], 0 }),
+		"no_margin":       seen(func(st *membership.Status) { st.Members, st.FailureTolerance = st.Members[:1], 0 }),
 		"level_too_low":   seen(func(st *membership.Status) { st.Unplaced = true }),
 		"node_trouble":    seen(func(st *membership.Status) { st.Members[1].Trouble = "its state differs" }),
 		"node_not_responding": seen(func(st *membership.Status) {
-			st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
+			st.Members[2].Alive, st.Members[2].LastSeen, st.FailureTolerance = false, time.Minute, 0
 		}),
 		"changes_set_aside":  seen(func(st *membership.Status) { st.SetAside = "the folder set-aside-1 has changes" }),
 		"data_folder_lost":   seen(func(st *membership.Status) { st.LostFolder = "/var/lib/port67" }),
@@ -232,7 +232,7 @@ func causes() map[string]cause {
 		"boot_files_missing": func(c *troubled) { c.options.Boot = noBootFiles{} },
 		"link_deserted": func(c *troubled) {
 			missingInterface(c)
-			c.status = func(st *membership.Status) { st.Members, st.LossesBearable = st.Members[:1], 0 }
+			c.status = func(st *membership.Status) { st.Members, st.FailureTolerance = st.Members[:1], 0 }
 		},
 		"offers_untaken": measured(func(s *coverage.Source, member int) {
 			if s.Results.Finished = s.Last - 1000; member == 0 {
@@ -321,7 +321,7 @@ func causesInState() map[string]cause {
 			c.configure(subnet + `, reservations: [{hardware: "02:67:00:00:00:77", address: 10.67.0.77}]}]`)
 			c.configure(subnet + "}]")
 			c.status = func(st *membership.Status) {
-				st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
+				st.Members[2].Alive, st.Members[2].LastSeen, st.FailureTolerance = false, time.Minute, 0
 			}
 		},
 		"reservation_blocked": func(c *troubled) {

@@ -244,7 +244,7 @@ func (c *devCluster) await(ctx context.Context, nodes []*devNode) (why error) {
 				return fmt.Errorf("%s has stopped: %v", d.settings.Name, d.failure.Load())
 			}
 			why = errors.Join(why, n.Unready())
-			if st := n.Cluster().Status(); st.LossesBearable < len(nodes)/2 && !st.Arbiter.Ready {
+			if st := n.Cluster().Status(); st.FailureTolerance < len(nodes)/2 && !st.Arbiter.Ready {
 				why = errors.Join(why, fmt.Errorf("%s does not see all voters, or no arbiter", d.settings.Name))
 			}
 		}

@@ -27,7 +27,7 @@ func healthy() *Facts {
 	}}
 	f.Facts = checks.Facts{
 		Now:     now,
-		Status:  &adminv1.GetStatusResponse{HasQuorum: true, LossesBearable: 1, Revision: 1, Level: 3, LevelCommon: 3},
+		Status:  &adminv1.GetStatusResponse{HasQuorum: true, FailureTolerance: 1, Revision: 1, Level: 3, LevelCommon: 3},
 		Subnets: []*adminv1.Subnet{{Prefix: "10.67.0.0/16", Relays: []string{"10.67.0.1"}}},
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {

@@ -58,7 +58,7 @@ func (n nightNode) Status() membership.Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if st.Self = n.id; n.cutOff && n.id != admintest.Self {
-		st.Leader, st.LossesBearable = "", -1
+		st.Leader, st.FailureTolerance = "", -1
 	}
 	if n.status != nil {
 		n.status(&st)
@@ -292,7 +292,7 @@ func TestAlarmHistory_BlamesTheNetworkOnlyForALastingFault(t *testing.T) {
 		leaderless := func(st *membership.Status) { st.Leader = "" }
 		during(3*time.Second, unreached)
 		during(8*time.Second, leaderless)
-		during(time.Minute, func(st *membership.Status) { st.Leader, st.LossesBearable = "", -1 })
+		during(time.Minute, func(st *membership.Status) { st.Leader, st.FailureTolerance = "", -1 })
 		during(time.Minute, nil)
 		const lost = "quorum_lost: 1 times, 1m0s, 0 devices, [n1 n2], active: false"
 		n.wantHistory("after two stops", 0, lost)

@@ -129,7 +129,7 @@ func (s *Server) pendingPrefix() string { return "audit " + string(s.opt.Cluster
 // commitRecord adds the record of a finished change to the audit trail.
 func (s *Server) commitRecord(ctx context.Context, origin *access.Origin) error {
 	st := s.opt.Cluster.Status()
-	if st.Leader == "" || st.LossesBearable < 0 {
+	if st.Leader == "" || st.FailureTolerance < 0 {
 		return storage.ErrNoLeader
 	}
 	record := storage.Audited{Command: storage.Conclude{}, Origin: *origin}

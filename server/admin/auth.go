@@ -186,7 +186,7 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 	}
 	left := s.backend.TimeLeft(&t)
 	if ok { // A call with an expired token also shows that the token is in use.
-		s.finder.NoteToken(&t, left)
+		s.evaluator.NoteToken(&t, left)
 	}
 	known := c
 	known.Name, known.Account, known.Token = a.Name, a.Name, &t
@@ -229,7 +229,7 @@ func (s *Server) identifyByCertificate(c api.Caller, cert *x509.Certificate) (ap
 	if role == roleAccount {
 		return s.identifyByHash(c, "certificate", sha256.Sum256(cert.Raw))
 	}
-	s.finder.NoteAdminCertificate(cert)
+	s.evaluator.NoteAdminCertificate(cert)
 	c.Way, c.Role, c.Name = "certificate", access.Administrator, name
 	var a access.Account
 	var known, waits bool

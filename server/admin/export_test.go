@@ -11,7 +11,7 @@ import (
 )
 
 // AlarmsOf and ClusterOf return services of s, for tests in virtual time, which cannot use sockets.
-func AlarmsOf(s *Server) adminv1.AlarmServiceServer    { return &events.Alarms{Evaluator: s.finder} }
+func AlarmsOf(s *Server) adminv1.AlarmServiceServer    { return &events.Alarms{Evaluator: s.evaluator} }
 func ClusterOf(s *Server) adminv1.ClusterServiceServer { return s.members }
 
 // GRPCOf returns a gRPC server with all services of s.

@@ -34,7 +34,7 @@ type inProcessConn struct {
 	peers sync.Map // peers of running calls: number as text → *peer.Peer
 }
 
-// newInProcessConn returns a line. Its Listener must be served by a server that uses the line's
+// newInProcessConn returns a connection whose Listener must be served by a server that uses its
 // ServerOptions.
 func newInProcessConn() *inProcessConn { return &inProcessConn{Listener: bufconn.Listen(bufferLen)} }
 

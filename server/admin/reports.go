@@ -14,7 +14,7 @@ import (
 )
 
 // NodeReport returns the report of this node. It calls no other node.
-func (s *Server) NodeReport() alarms.NodeReport { return s.finder.Report() }
+func (s *Server) NodeReport() alarms.NodeReport { return s.evaluator.Report() }
 
 // Report answers the Host.AskReport of another node.
 func (s *Server) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
@@ -28,7 +28,7 @@ func (s *Server) newMembers() *members.Service {
 	s.memory.Load()
 	return &members.Service{
 		Backend:      s.backend,
-		Evaluator:    s.finder,
+		Evaluator:    s.evaluator,
 		Members:      o.Cluster,
 		Restarter:    o.Cluster,
 		Certificates: o.Cluster,
@@ -72,17 +72,17 @@ func (s *Server) newEvaluator() *alarms.Evaluator {
 // impairments that follow from it. It is for metrics, so it may use reports that are some seconds old.
 func (s *Server) Losses() ([]*adminv1.Loss, []alarms.Impairment) {
 	st := s.opt.Cluster.Status()
-	o := s.finder.Outlook(&st, alarms.FreshForAlarms)
+	o := s.evaluator.Outlook(&st, alarms.FreshForAlarms)
 	return o.Losses(), o.Impairments()
 }
 
 // Alarms returns the active alarms for metrics, so the reports of other nodes may be some seconds old.
-func (s *Server) Alarms() []*adminv1.Alarm { return s.finder.AlarmsNow().List().GetAlarms() }
+func (s *Server) Alarms() []*adminv1.Alarm { return s.evaluator.AlarmsNow().List().GetAlarms() }
 
 // CountSharedAddresses counts the addresses that several machines use, by kind. It calls no other node.
 func (s *Server) CountSharedAddresses() map[string]int {
 	count, list := map[string]int{alarms.SharedClones: 0, alarms.SharedTakeover: 0},
-		s.finder.SharedAddresses(nil)
+		s.evaluator.SharedAddresses(nil)
 	for i := range list {
 		count[list[i].Kind()]++
 	}

@@ -109,7 +109,7 @@ type Server struct {
 	// followers is a semaphore that limits the running WatchEvents calls.
 	followers chan struct{}
 	backend   api.Backend
-	finder    *alarms.Evaluator
+	evaluator *alarms.Evaluator
 	memory    *localstore.Store
 	members   *members.Service
 	sources   *reservations.Sources
@@ -140,11 +140,11 @@ func NewServer(opt Options) (*Server, error) {
 		Log:          opt.Log,
 		LastMessages: opt.DHCP.LastMessages,
 	}
-	s.finder = s.newEvaluator()
+	s.evaluator = s.newEvaluator()
 	s.members = s.newMembers()
 	s.sources = &reservations.Sources{Records: &reservations.Service{Backend: s.backend}, Identity: opt.Identity}
-	s.finder.Memory = s.memory
-	s.finder.Describe, s.finder.Recovery = s.members.Describe, s.members.Recovery
+	s.evaluator.Memory = s.memory
+	s.evaluator.Describe, s.evaluator.Recovery = s.members.Describe, s.members.Recovery
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {
 			return nil, err
@@ -275,7 +275,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	group.Go(func() error { return s.uses.Run(ctx, s.opt.Cluster) })
 	group.Go(func() error { return s.members.Activity.Run(ctx) })
-	group.Go(func() error { return s.finder.Run(ctx) })
+	group.Go(func() error { return s.evaluator.Run(ctx) })
 	group.Go(func() error { return s.memory.Run(ctx) })
 	group.Go(func() error { return s.commitPending(ctx) })
 	reading, release := s.budget.Open(ctx)
@@ -287,7 +287,7 @@ func (s *Server) Run(ctx context.Context) error {
 		return nil
 	})
 	err := group.Wait()
-	s.finder.Remember()
+	s.evaluator.Remember()
 	_ = s.memory.Save() // Save logs its error.
 	return err
 }
@@ -323,7 +323,7 @@ func (s *Server) serve(ctx context.Context, group *errgroup.Group, l net.Listene
 // newEvents returns the service for events. Its streams end when stopping is closed.
 func (s *Server) newEvents(stopping <-chan struct{}) *events.Service {
 	return &events.Service{
-		Backend: s.backend, Evaluator: s.finder, Journal: s.opt.Cluster, Stopping: stopping, Followers: s.followers,
+		Backend: s.backend, Evaluator: s.evaluator, Journal: s.opt.Cluster, Stopping: stopping, Followers: s.followers,
 		Missed: s.opt.Host.Missed, Test: s.opt.Host.TestReceiver,
 	}
 }
@@ -339,7 +339,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	forecasts := &devices.Explanations{Backend: b, Explainer: o.DHCP}
 	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.DHCP}
 	finding := &devices.Service{
-		Backend: b, Evaluator: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
+		Backend: b, Evaluator: s.evaluator, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
 		AskReport: o.Host.AskReport, Records: s.sources.Records, Rosters: &s.rosters,
 	}
 	g := grpc.NewServer(append(first,
@@ -372,7 +372,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterDoctorServiceServer(g, &members.Doctor{Backend: b, Clusters: s.members, Subnets: networks,
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
-	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Evaluator: s.finder})
+	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Evaluator: s.evaluator})
 	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{
 		Backend: b, Check: o.Host.CheckZone, CheckKey: o.Host.CheckKey,
 	})

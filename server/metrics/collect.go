@@ -25,9 +25,9 @@ type Stats struct {
 	LeaderKnown bool
 	Voters      int
 	VotersAlive int
-	// LossesBearable is the number of voters that can still fail without losing the quorum, or −1 if the quorum
+	// FailureTolerance is the number of voters that can still fail without losing the quorum, or −1 if the quorum
 	// is lost.
-	LossesBearable int
+	FailureTolerance int
 	// Arbiter says whether one of two nodes can take over by itself.
 	Arbiter membership.Arbiter
 	// CommitTime is the usual time from a proposal of this node to its result, or 0 if it is unknown.
@@ -200,7 +200,7 @@ func (c *collector) collectStats(to chan<- prometheus.Metric, s Stats) {
 	c.leaderKnown.send(to, oneIf(s.LeaderKnown))
 	c.voters.send(to, float64(s.Voters))
 	c.alive.send(to, float64(s.VotersAlive))
-	c.tolerance.send(to, float64(s.LossesBearable))
+	c.tolerance.send(to, float64(s.FailureTolerance))
 	c.arbiter.collect(to, &s.Arbiter)
 	c.historyLost.send(to, float64(s.HistoryLost))
 	c.leaseLog.send(to, s.LeaseLogBehind.Seconds())

@@ -121,7 +121,7 @@ func TestMetrics_OursAreOfOurNamespace(t *testing.T) {
 func TestMetrics_Values(t *testing.T) {
 	m := New(Options{
 		Version: "1.2.3",
-		Stats:   func() Stats { return Stats{Term: 7, Leader: true, LossesBearable: -1, SnapshotAge: -1} },
+		Stats:   func() Stats { return Stats{Term: 7, Leader: true, FailureTolerance: -1, SnapshotAge: -1} },
 	})
 	m.Ended(dhcp4.Discover.Kind(), outcome.Offered, 3*time.Millisecond)
 	m.Ended(dhcp4.Discover.Kind(), outcome.Offered, 3*time.Millisecond)

@@ -28,6 +28,14 @@ type Origin struct {
 	Wall    int64 // seconds since 1970, by the clock of the node that was called
 }
 
+// Recorded returns o as a Record holds it, with texts of one line and of limited length.
+func (o Origin) Recorded() Origin {
+	for _, text := range []*string{&o.Author, &o.Source, &o.Method, &o.Subject} {
+		*text = oneLine(*text)
+	}
+	return o
+}
+
 // Record is one change through the admin API. It holds the hash of the preceding record, so no record can be
 // altered, removed or inserted without changing all later records.
 type Record struct {
@@ -96,9 +104,7 @@ func (t *Trail) AddRestore(number uint64, r Record) {
 }
 
 func (t *Trail) add(number uint64, r Record) {
-	for _, text := range []*string{&r.Author, &r.Source, &r.Method, &r.Subject} {
-		*text = oneLine(*text)
-	}
+	r.Origin = r.Recorded()
 	last := t.Last()
 	r.Number = number
 	r.Previous = last.Hash

@@ -13,6 +13,7 @@
 //	overlap.go                  the state of an IPv6 address or prefix, including overlapping leases
 //	block.go space.go           sets of addresses, with a fast search for a free address
 //	unit.go region.go           the same for IPv6, where addresses are sparse and prefixes have lengths
+//	roots.go                    the roots of these sets, which are hidden from the compiler
 //	allocate.go                 the choice of a free address or prefix
 //	bucket.go                   the division of clients and addresses among the nodes
 //	names.go client.go          leases by client, and by machine

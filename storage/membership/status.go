@@ -31,8 +31,8 @@ type Status struct {
 	Level       uint32
 	BucketEpoch uint64
 	Revision    uint64
-	// LossesBearable is the number of further voters that can fail without loss of the quorum; -1: it is lost.
-	LossesBearable int
+	// FailureTolerance is the number of further voters that can fail without loss of the quorum; -1: it is lost.
+	FailureTolerance int
 	// CommitWait is the time for which a proposal of this node has been waiting without any commit.
 	CommitWait time.Duration
 	// SnapshotAt is the local time at which this node started its newest snapshot; zero: it has none yet.

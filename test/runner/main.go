@@ -1,4 +1,4 @@
-// Command suite runs the parts of make test, ci, verify and lab. It prints one line when a part starts,
+// Command runner runs the parts of make test, ci, verify and lab. It prints one line when a part starts,
 // one line when the part ends, and a summary with a command that repeats each failed test. The full output of
 // each part is in build/logs.
 //

@@ -157,12 +157,12 @@ func (j *judge) paced(index int, at lease.Instant, stamped time.Duration) {
 // carryOutParts is like carryOut, but also accepts a Batch. It applies the Batch's commands one by one, which
 // must give the same result.
 func (j *judge) carryOutParts(index int, at lease.Instant, c storage.Command) storage.Result {
-	joint, ok := c.(storage.Batch)
+	batch, ok := c.(storage.Batch)
 	if !ok || storage.ViewOf(j.truth).Level() < ipv6Level {
 		return j.carryOut(index, at, c)
 	}
 	r := storage.Result{Revision: storage.ViewOf(j.truth).Revision()}
-	for _, part := range joint.Commands {
+	for _, part := range batch.Commands {
 		r.Parts = append(r.Parts, j.carryOut(index, at, part))
 	}
 	return r

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"port67/cluster"
+	"port67/cluster/journal"
 	"port67/server"
 	"port67/server/admin/alarms"
+	"port67/server/dhcp"
 	"port67/server/metrics"
 	"port67/storage/membership"
 )
@@ -65,7 +67,7 @@ func (a clusterAdapter) stats() metrics.Stats {
 func statsOf(s membership.Status, now time.Time) metrics.Stats {
 	out := metrics.Stats{
 		Term: s.Term, CommitIndex: s.CommitIndex, AppliedIndex: s.AppliedIndex, Leader: s.Leader == s.Self,
-		LeaderKnown: s.Leader != "", LossesBearable: s.LossesBearable, SnapshotAge: -1,
+		LeaderKnown: s.Leader != "", FailureTolerance: s.FailureTolerance, SnapshotAge: -1,
 		DiskFree: s.Disk.Free, DiskSize: s.Disk.Total, CommitTime: s.CommitTime, Arbiter: s.Arbiter,
 	}
 	if !s.SnapshotAt.IsZero() {
@@ -88,4 +90,50 @@ func statsOf(s membership.Status, now time.Time) metrics.Stats {
 		}
 	}
 	return out
+}
+
+// leasequeryServer is the server as bulk leasequery sees it. A node that must not serve clients must not
+// answer queries about them either.
+type leasequeryServer struct {
+	*server.Server
+	agreement clusterAdapter
+}
+
+// AnswersLeaseQueries reports whether this node is serving and answers leasequeries at all.
+func (a leasequeryServer) AnswersLeaseQueries() bool {
+	return a.agreement.Serving() && a.Server.AnswersLeaseQueries()
+}
+
+// explainer is the server and its interfaces as the admin API sees them.
+type explainer struct {
+	*server.Server
+	listener  ClientListener
+	agreement clusterAdapter
+	uplinks   func() map[string][]netip.Addr
+}
+
+// Uplinks returns the interfaces through which relay agents reach this node, each with its addresses there.
+func (e explainer) Uplinks() map[string][]netip.Addr { return e.uplinks() }
+
+// Served returns the ingress of each served interface.
+func (e explainer) Served() []dhcp.Ingress { return e.listener.Served() }
+
+// Trouble returns the reason why this node answers no clients, or "" if it is serving.
+func (e explainer) Trouble() string {
+	if _, witness := e.listener.(noClients); witness {
+		return "it is a witness"
+	}
+	if e.agreement.Serving() {
+		return ""
+	}
+	if why := e.agreement.trouble(); why != "" {
+		return why
+	}
+	return "it has no contact with the cluster"
+}
+
+// changeFeed provides the cluster's feed of lease changes to active leasequery.
+type changeFeed struct {
+	*journal.Feed
+	clusterAdapter
 }

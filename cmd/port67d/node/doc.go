@@ -8,7 +8,8 @@
 //	components.go stop.go    the components that run; the order in which they start and stop
 //	selfreport.go            the readiness and the statistics of this node
 //	wires.go                 the notices between the servers of the nodes
-//	adapters.go asked.go     adapters between packages cluster and server, and the packages that use them
+//	adapters.go              adapters between packages cluster and server, and the packages that use them
+//	names.go                 the DNS server for client names
 //	admin.go                 what the admin API asks the server and the machine
 //	listener.go witness.go   the connection to the clients, and service addresses; the listener of a witness
 //	addresses.go             the warning about listen addresses that the machine lacks

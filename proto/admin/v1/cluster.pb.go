@@ -436,8 +436,6 @@ type GetStatusResponse struct {
 	// failure_tolerance is the number of additional voters that can fail without loss of the quorum. It is -1
 	// if the quorum is lost. It is 0 for two nodes, even if arbiter.ready is true.
 	FailureTolerance int32 `protobuf:"varint,32,opt,name=failure_tolerance,json=failureTolerance,proto3" json:"failure_tolerance,omitempty"`
-	// losses_bearable is the former name of failure_tolerance. dhcpctl 1.1.0 reads it.
-	LossesBearable int32 `protobuf:"varint,14,opt,name=losses_bearable,json=lossesBearable,proto3" json:"losses_bearable,omitempty"`
 	// quorum_margin describes the failure tolerance in words.
 	QuorumMargin string  `protobuf:"bytes,15,opt,name=quorum_margin,json=quorumMargin,proto3" json:"quorum_margin,omitempty"`
 	Nodes        []*Node `protobuf:"bytes,16,rep,name=nodes,proto3" json:"nodes,omitempty"`
@@ -472,8 +470,6 @@ type GetStatusResponse struct {
 	// rebuild_commands holds the command that brings the service back if the other nodes are switched off. Run
 	// it as root on this node. The field is set only with can_take_over.
 	RebuildCommands []string `protobuf:"bytes,33,rep,name=rebuild_commands,json=rebuildCommands,proto3" json:"rebuild_commands,omitempty"`
-	// way_back is the former name of rebuild_commands. dhcpctl 1.1.0 reads it.
-	WayBack []string `protobuf:"bytes,31,rep,name=way_back,json=wayBack,proto3" json:"way_back,omitempty"`
 	// unserved_clients lists the links whose clients get no address from the answering node or, with
 	// all_nodes, from any node. Several nodes may report the same link.
 	UnservedClients []*UnservedClients `protobuf:"bytes,40,rep,name=unserved_clients,json=unservedClients,proto3" json:"unserved_clients,omitempty"`
@@ -645,13 +641,6 @@ func (x *GetStatusResponse) GetFailureTolerance() int32 {
 	return 0
 }
 
-func (x *GetStatusResponse) GetLossesBearable() int32 {
-	if x != nil {
-		return x.LossesBearable
-	}
-	return 0
-}
-
 func (x *GetStatusResponse) GetQuorumMargin() string {
 	if x != nil {
 		return x.QuorumMargin
@@ -760,13 +749,6 @@ func (x *GetStatusResponse) GetUnserved() []*ServedInterface {
 func (x *GetStatusResponse) GetRebuildCommands() []string {
 	if x != nil {
 		return x.RebuildCommands
-	}
-	return nil
-}
-
-func (x *GetStatusResponse) GetWayBack() []string {
-	if x != nil {
-		return x.WayBack
 	}
 	return nil
 }
@@ -4948,7 +4930,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\t_answered\"R\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
 	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\x12!\n" +
-	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\xb7\x0f\n" +
+	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\x9a\x0f\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4967,8 +4949,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\brevision\x18\f \x01(\x04R\brevision\x12\x1d\n" +
 	"\n" +
 	"has_quorum\x18\r \x01(\bR\thasQuorum\x12+\n" +
-	"\x11failure_tolerance\x18  \x01(\x05R\x10failureTolerance\x12'\n" +
-	"\x0flosses_bearable\x18\x0e \x01(\x05R\x0elossesBearable\x12#\n" +
+	"\x11failure_tolerance\x18  \x01(\x05R\x10failureTolerance\x12#\n" +
 	"\rquorum_margin\x18\x0f \x01(\tR\fquorumMargin\x12+\n" +
 	"\x05nodes\x18\x10 \x03(\v2\x15.port67.admin.v1.NodeR\x05nodes\x12#\n" +
 	"\rcluster_clock\x18\x11 \x01(\x03R\fclusterClock\x12#\n" +
@@ -4985,8 +4966,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\bproblems\x181 \x01(\v2#.port67.admin.v1.ListAlarmsResponseR\bproblems\x127\n" +
 	"\adevices\x182 \x01(\v2\x1d.port67.admin.v1.DeviceCountsR\adevices\x12<\n" +
 	"\bunserved\x18\x1e \x03(\v2 .port67.admin.v1.ServedInterfaceR\bunserved\x12)\n" +
-	"\x10rebuild_commands\x18! \x03(\tR\x0frebuildCommands\x12\x19\n" +
-	"\bway_back\x18\x1f \x03(\tR\awayBack\x12K\n" +
+	"\x10rebuild_commands\x18! \x03(\tR\x0frebuildCommands\x12K\n" +
 	"\x10unserved_clients\x18( \x03(\v2 .port67.admin.v1.UnservedClientsR\x0funservedClients\x12I\n" +
 	"\x10shared_addresses\x18- \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddresses\x12-\n" +
 	"\x06losses\x18. \x03(\v2\x15.port67.admin.v1.LossR\x06losses\x12)\n" +
@@ -5002,7 +4982,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\faddress_loss\x188 \x01(\tR\vaddressLoss\x12!\n" +
 	"\frestore_wait\x189 \x01(\tR\vrestoreWait\x128\n" +
 	"\aarbiter\x18D \x01(\v2\x1e.port67.admin.v1.ArbiterStatusR\aarbiterB\x18\n" +
-	"\x16_recovery_closed_pools\"\x89\x02\n" +
+	"\x16_recovery_closed_poolsJ\x04\b\x0e\x10\x0fJ\x04\b\x1f\x10 R\x0flosses_bearableR\bway_back\"\x89\x02\n" +
 	"\rArbiterStatus\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\bR\x05ready\x126\n" +
 	"\tcheck_age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bcheckAge\x12\x12\n" +

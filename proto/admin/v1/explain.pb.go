@@ -40,8 +40,6 @@ type ExplainRequest struct {
 	ClientId string `protobuf:"bytes,4,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	// requested_address is the address that the client asks for (option 50).
 	RequestedAddress string `protobuf:"bytes,20,opt,name=requested_address,json=requestedAddress,proto3" json:"requested_address,omitempty"`
-	// asked is the former name of requested_address. dhcpctl 1.1.0 sends it.
-	Asked string `protobuf:"bytes,5,opt,name=asked,proto3" json:"asked,omitempty"`
 	// ciaddr is the client's current address.
 	Ciaddr string `protobuf:"bytes,6,opt,name=ciaddr,proto3" json:"ciaddr,omitempty"`
 	// server_id is the server that the client chose (option 54).
@@ -146,13 +144,6 @@ func (x *ExplainRequest) GetClientId() string {
 func (x *ExplainRequest) GetRequestedAddress() string {
 	if x != nil {
 		return x.RequestedAddress
-	}
-	return ""
-}
-
-func (x *ExplainRequest) GetAsked() string {
-	if x != nil {
-		return x.Asked
 	}
 	return ""
 }
@@ -969,14 +960,13 @@ var File_admin_v1_explain_proto protoreflect.FileDescriptor
 
 const file_admin_v1_explain_proto_rawDesc = "" +
 	"\n" +
-	"\x16admin/v1/explain.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/lease.proto\x1a\x15admin/v1/subnet.proto\x1a\x1egoogle/protobuf/duration.proto\"\xfd\x05\n" +
+	"\x16admin/v1/explain.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/lease.proto\x1a\x15admin/v1/subnet.proto\x1a\x1egoogle/protobuf/duration.proto\"\xf4\x05\n" +
 	"\x0eExplainRequest\x12\x16\n" +
 	"\x06packet\x18\x01 \x01(\fR\x06packet\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1a\n" +
 	"\bhardware\x18\x03 \x01(\tR\bhardware\x12\x1b\n" +
 	"\tclient_id\x18\x04 \x01(\tR\bclientId\x12+\n" +
-	"\x11requested_address\x18\x14 \x01(\tR\x10requestedAddress\x12\x14\n" +
-	"\x05asked\x18\x05 \x01(\tR\x05asked\x12\x16\n" +
+	"\x11requested_address\x18\x14 \x01(\tR\x10requestedAddress\x12\x16\n" +
 	"\x06ciaddr\x18\x06 \x01(\tR\x06ciaddr\x12\x1b\n" +
 	"\tserver_id\x18\a \x01(\tR\bserverId\x12\x1d\n" +
 	"\n" +
@@ -1001,7 +991,7 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"delegation\x12\x1a\n" +
 	"\bhostname\x18\x18 \x01(\tR\bhostname\x12\x13\n" +
 	"\x04file\x18\xa0\x01 \x01(\tR\x04fileB\x0f\n" +
-	"\r_architecture\"9\n" +
+	"\r_architectureJ\x04\b\x05\x10\x06R\x05asked\"9\n" +
 	"\rExplainOption\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\xfb\a\n" +

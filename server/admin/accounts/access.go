@@ -195,7 +195,7 @@ func (s *Service) Enter(ctx context.Context, person, name string) (string, error
 		book := v.Accounts()
 		a, _ = book.Account(name)
 	})
-	if s.Cluster.Status().LossesBearable < 0 {
+	if s.Cluster.Status().FailureTolerance < 0 {
 		return "", &sso.Refusal{Code: http.StatusServiceUnavailable, Text: errNoLogin().Error()}
 	}
 	if a.Name == "" || a.Disabled {

@@ -395,9 +395,9 @@ func (c *Cluster) Status() membership.Status {
 		}
 		st.Members = append(st.Members, m)
 	}
-	st.LossesBearable = (len(st.Members) - 1) / 2
+	st.FailureTolerance = (len(st.Members) - 1) / 2
 	if c.lost != nil {
-		st.LossesBearable = -1
+		st.FailureTolerance = -1
 	}
 	return st
 }

@@ -41,12 +41,12 @@ func (r raised) add(a *Alarm) {
 
 // sharedAlarms returns the alarms that every node derives from its state and from its view of the members.
 // active holds the previous texts by subject.
-func (fi *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, active map[string]string) raised {
+func (ev *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, active map[string]string) raised {
 	alarms, measured := raised{}, []string{ImpairedCommits, impairedDisk, impairedDistance}
-	fi.addCluster(alarms, st, outlook)
+	ev.addCluster(alarms, st, outlook)
 	addMembers(alarms, st)
-	e := Exchanges{Listener: fi.Exchanges().Listener}
-	for _, i := range append(Impairments(fi.Backend, e), outlook.Impairments()...) {
+	e := Exchanges{Listener: ev.Exchanges().Listener}
+	for _, i := range append(Impairments(ev.Backend, e), outlook.Impairments()...) {
 		a := i.alarm
 		if kindOf(a) == callsFail && kindOf(alarms["node "+a.GetNode()]) == nodeNotResponding {
 			continue // A frozen node is one problem.
@@ -61,14 +61,14 @@ func (fi *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, activ
 }
 
 // addCluster adds the alarms about the quorum, the leader, and unfinished work on the cluster.
-func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *Outlook) {
-	if st.Leader != "" || st.LeaderOfOthers != "" || st.LossesBearable < 0 {
-		fi.alarms.leaderless = time.Time{}
-	} else if fi.alarms.leaderless.IsZero() {
-		fi.alarms.leaderless = time.Now()
+func (ev *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *Outlook) {
+	if st.Leader != "" || st.LeaderOfOthers != "" || st.FailureTolerance < 0 {
+		ev.alarms.leaderless = time.Time{}
+	} else if ev.alarms.leaderless.IsZero() {
+		ev.alarms.leaderless = time.Now()
 	}
-	switch without := time.Since(fi.alarms.leaderless); {
-	case st.LossesBearable < 0:
+	switch without := time.Since(ev.alarms.leaderless); {
+	case st.FailureTolerance < 0:
 		details := "the quorum is lost: new clients get no address, and existing leases gradually expire"
 		if st.ServedWithoutQuorum > 0 {
 			details = "the quorum is lost: " + describeNoQuorum(st) + ", and their leases gradually expire"
@@ -83,7 +83,7 @@ func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 			a.Remedy = "start the other nodes. If you cannot, switch them off, and run " + checks.TakeOverCommand
 		}
 		alarms.add(a)
-	case !fi.alarms.leaderless.IsZero() && without >= settleTime:
+	case !ev.alarms.leaderless.IsZero() && without >= settleTime:
 		alarms.add(noLeader.of("", &Alarm{
 			Subject: "leader", Text: "new clients get no address, although a majority is running",
 			Age: knownAge(without),
@@ -94,9 +94,9 @@ func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 		}))
 	}
 	nodes := NodesOf(*st)
-	fi.addArbiter(alarms, st)
-	fi.addMargin(alarms, st, nodes, outlook)
-	hasQuorum := st.LossesBearable >= 0 && st.Leader != ""
+	ev.addArbiter(alarms, st)
+	ev.addMargin(alarms, st, nodes, outlook)
+	hasQuorum := st.FailureTolerance >= 0 && st.Leader != ""
 	unconfigured := checks.Unconfigured(hasQuorum, st.Revision, st.AppliedIndex, st.CommitIndex)
 	if unconfigured {
 		alarms.add(noConfiguration.of("", &Alarm{
@@ -113,7 +113,7 @@ func (fi *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 	if st.Unapplied == 0 && (st.Revision > 0 || unconfigured) { // Otherwise the node lacks the state.
 		addUpgrade(alarms, nodes, st.Level)
 	}
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) {
 		if trusted, _ := v.Authorities(); len(trusted) > 1 {
 			alarms.add(authorityUnfinished.of("", &Alarm{
 				Subject: "certificate authority", Text: "its replacement is not finished",
@@ -138,8 +138,8 @@ func addUpgrade(alarms raised, nodes []*adminv1.Node, level uint32) {
 }
 
 // addRecovery adds the alarm about a recovery after a restore, or completes the alarm about its closed pools.
-func (fi *Evaluator) addRecovery(alarms raised) {
-	words, _, closed := fi.Recovery()
+func (ev *Evaluator) addRecovery(alarms raised) {
+	words, _, closed := ev.Recovery()
 	if words == "" {
 		return
 	}
@@ -158,13 +158,13 @@ func (fi *Evaluator) addRecovery(alarms raised) {
 }
 
 // addMargin adds the alarm about a cluster that cannot lose another node.
-func (fi *Evaluator) addMargin(alarms raised, st *membership.Status, nodes []*adminv1.Node, outlook *Outlook,
+func (ev *Evaluator) addMargin(alarms raised, st *membership.Status, nodes []*adminv1.Node, outlook *Outlook,
 ) {
 	a := &Alarm{Subject: "margin", Text: "if one more node fails, the quorum is lost"}
 	switch {
-	case st.LossesBearable < 0:
+	case st.FailureTolerance < 0:
 		return
-	case st.LossesBearable > 0, st.Arbiter.Ready:
+	case st.FailureTolerance > 0, st.Arbiter.Ready:
 		losses := outlook.Losses()
 		at := slices.IndexFunc(losses, func(l *adminv1.Loss) bool {
 			return l.GetNode() != "" && l.GetQuorumLost() && l.GetRemedy() == "" // A full disk has its own alarm.
@@ -174,7 +174,7 @@ func (fi *Evaluator) addMargin(alarms raised, st *membership.Status, nodes []*ad
 		}
 		a.Text = "only " + losses[at].GetNode() + " serves clients: if it fails, there are no new leases anywhere"
 		a.Remedy = "let a second node serve clients: add a node, or set witness: off on one"
-	case fi.alarms.arbiter.settling():
+	case ev.alarms.arbiter.settling():
 		return
 	case checks.IsPair(nodes):
 		describePair(a, st)
@@ -196,7 +196,7 @@ func addMembers(alarms raised, st *membership.Status) {
 		n, kind := nodeOf(m, st.Self), nodeTrouble
 		a := &Alarm{
 			Subject: "node " + n.GetName(), Text: m.Trouble, Node: n.GetName(),
-			Remedy:  checks.NodeRemedy(n, st.LossesBearable >= 0),
+			Remedy:  checks.NodeRemedy(n, st.FailureTolerance >= 0),
 			Details: "node " + n.GetName() + " does not serve: " + m.Trouble,
 		}
 		switch {
@@ -226,8 +226,8 @@ func knownAge(d time.Duration) *durationpb.Duration {
 }
 
 // addQuarantines adds alarms for reserved addresses that are out of service.
-func (fi *Evaluator) addQuarantines(alarms raised) {
-	fi.Cluster.Read(func(v storage.View) {
+func (ev *Evaluator) addQuarantines(alarms raised) {
+	ev.Cluster.Read(func(v storage.View) {
 		if v.Config() == nil {
 			return
 		}

@@ -50,7 +50,7 @@ func ArbiterOf(st *membership.Status) *adminv1.ArbiterStatus {
 }
 
 // hasLost reports whether this node has no quorum, and knows that the other node has won.
-func hasLost(st *membership.Status) bool { return st.Arbiter.Winner != "" && st.LossesBearable < 0 }
+func hasLost(st *membership.Status) bool { return st.Arbiter.Winner != "" && st.FailureTolerance < 0 }
 
 func describeWinner(a *membership.Arbiter) string {
 	return a.Winner + " has won the automatic take-over"
@@ -120,7 +120,7 @@ func wordsOfFault(p membership.ArbiterProblem) (text, remedy string) {
 func CanTakeOver(st *membership.Status) bool {
 	_, refusal := redundancy.SiteOf(st.Members).TakeOver()
 	halted := func(m membership.Member) bool { return m.Node.ID == st.Self && m.Halted }
-	return st.LossesBearable < 0 && refusal == "" && st.Obstacle == "" &&
+	return st.FailureTolerance < 0 && refusal == "" && st.Obstacle == "" &&
 		!slices.ContainsFunc(st.Members, halted)
 }
 
@@ -195,9 +195,9 @@ func (w *arbiterWatch) settling() bool {
 }
 
 // addArbiter adds the alarm about nodes that cannot use the arbiter.
-func (fi *Evaluator) addArbiter(alarms raised, st *membership.Status) {
-	w := &fi.alarms.arbiter
-	_, raisedElsewhere := fi.alarms.peers.began[alarmKey{arbiterSubject, alarmKinds[arbiterFailing].word}]
+func (ev *Evaluator) addArbiter(alarms raised, st *membership.Status) {
+	w := &ev.alarms.arbiter
+	_, raisedElsewhere := ev.alarms.peers.began[alarmKey{arbiterSubject, alarmKinds[arbiterFailing].word}]
 	w.follow(st, raisedElsewhere)
 	if len(w.shown) == 0 {
 		return

@@ -42,12 +42,12 @@ func TestArbiterAlarm_IsSteady(t *testing.T) {
 		"a repair without one": {"ffffttttt", "mmmAAAAmm"},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
-			var fi Evaluator
+			var ev Evaluator
 			var got strings.Builder
 			for _, state := range tt.states {
 				st, alarms := pairIn(state), raised{}
-				fi.addArbiter(alarms, st)
-				fi.addMargin(alarms, st, NodesOf(*st), &Outlook{Site: redundancy.SiteOf(st.Members)})
+				ev.addArbiter(alarms, st)
+				ev.addMargin(alarms, st, NodesOf(*st), &Outlook{Site: redundancy.SiteOf(st.Members)})
 				switch {
 				case alarms[arbiterSubject] != nil:
 					got.WriteByte('A')
@@ -68,7 +68,7 @@ func TestArbiterAlarm_IsSteady(t *testing.T) {
 func TestRemedy_AnnouncesATakeOverOnlyWhileItIsPossible(t *testing.T) {
 	for asks, want := range map[bool]string{true: "needs up to 10 s", false: "cannot take over automatically"} {
 		st := pairIn('d')
-		st.LossesBearable = -1
+		st.FailureTolerance = -1
 		st.Arbiter.Asks = asks
 		if got := remedyWithoutQuorum(st); !strings.Contains(got, want) {
 			t.Errorf("asks is %t: got %q, want %q", asks, got, want)

@@ -30,32 +30,32 @@ func BackupNote(at time.Time) *localstore.Note {
 }
 
 // addBackups adds the alarm about backups that have stopped, or have never begun.
-func (fi *Evaluator) addBackups(alarms raised, st *membership.Status) {
+func (ev *Evaluator) addBackups(alarms raised, st *membership.Status) {
 	if st.Revision == 0 || st.Unapplied > 0 {
 		return
 	}
 	var ran time.Duration
-	if running := fi.Memory.List(runningKey); len(running) > 0 {
+	if running := ev.Memory.List(runningKey); len(running) > 0 {
 		ran = time.Since(time.UnixMilli(running[0].GetStart()))
 	}
 	var trail access.Trail
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) {
 		if revisions := v.History(); len(revisions) > 0 {
 			ran = max(ran, time.Duration(v.Clock()-revisions[0].At)*time.Second)
 		}
 		trail = v.Trail()
 	})
-	if backupAlarm(fi.Memory.List(backupKey), ran, time.Now()) == nil {
+	if backupAlarm(ev.Memory.List(backupKey), ran, time.Now()) == nil {
 		return
 	}
 	// Earlier releases have left only audit records, of full backups.
 	for i, records := 0, trail.Records(); i < len(records); i++ {
-		if r := &records[i]; r.Number > fi.alarms.audited && strings.HasSuffix(r.Method, "/CreateBackup") {
-			fi.Memory.Add(BackupNote(time.Unix(r.Wall, 0)))
+		if r := &records[i]; r.Number > ev.alarms.audited && strings.HasSuffix(r.Method, "/CreateBackup") {
+			ev.Memory.Add(BackupNote(time.Unix(r.Wall, 0)))
 		}
 	}
-	fi.alarms.audited = trail.Last().Number
-	if a := backupAlarm(fi.Memory.List(backupKey), ran, time.Now()); a != nil {
+	ev.alarms.audited = trail.Last().Number
+	if a := backupAlarm(ev.Memory.List(backupKey), ran, time.Now()); a != nil {
 		alarms.add(a)
 	}
 }

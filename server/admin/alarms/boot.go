@@ -13,22 +13,22 @@ type BootServer interface {
 }
 
 // BootFolder describes the boot files of this node. It returns nil if there is nothing to describe.
-func (fi *Evaluator) BootFolder() *adminv1.BootFolder {
-	return fi.Boot.Folder()
+func (ev *Evaluator) BootFolder() *adminv1.BootFolder {
+	return ev.Boot.Folder()
 }
 
 // BootFetches returns the last requests for boot files that this node has received from these addresses.
-func (fi *Evaluator) BootFetches(addresses []string) []*adminv1.BootFetch {
-	return fi.Boot.Fetches(addresses)
+func (ev *Evaluator) BootFetches(addresses []string) []*adminv1.BootFetch {
+	return ev.Boot.Fetches(addresses)
 }
 
 // BootImpairments returns an impairment if machines cannot boot from this node.
-func (fi *Evaluator) BootImpairments() []Impairment {
-	trouble, remedy := fi.Boot.Trouble()
+func (ev *Evaluator) BootImpairments() []Impairment {
+	trouble, remedy := ev.Boot.Trouble()
 	if trouble == "" {
 		return nil
 	}
-	self := fi.SelfName()
+	self := ev.SelfName()
 	return []Impairment{impaired(impairedBoot, bootFilesMissing.of(self, &Alarm{
 		Subject: "boot files of " + self, Text: trouble, Remedy: remedy, Node: self,
 		Details: "machines may not boot from node " + self + ": " + trouble,

@@ -35,20 +35,20 @@ func lifetimeOf(t *access.Token) time.Duration {
 }
 
 // NoteToken records that a caller has used a token, or a certificate of an account, which expires after left.
-func (fi *Evaluator) NoteToken(t *access.Token, left time.Duration) {
+func (ev *Evaluator) NoteToken(t *access.Token, left time.Duration) {
 	if !t.Session {
-		fi.noteUse(tokenPrefix+t.ID(), lifetimeOf(t), left)
+		ev.noteUse(tokenPrefix+t.ID(), lifetimeOf(t), left)
 	}
 }
 
 // NoteAdminCertificate records that a caller has used admin.crt.
-func (fi *Evaluator) NoteAdminCertificate(cert *x509.Certificate) {
+func (ev *Evaluator) NoteAdminCertificate(cert *x509.Certificate) {
 	end := cert.NotAfter
-	fi.noteUse(adminPrefix+end.UTC().Format(time.RFC3339), end.Sub(cert.NotBefore), time.Until(end))
+	ev.noteUse(adminPrefix+end.UTC().Format(time.RFC3339), end.Sub(cert.NotBefore), time.Until(end))
 }
 
 // noteUse lets a credential count as in use for a third of its lifetime, if its alarm is due by then.
-func (fi *Evaluator) noteUse(key string, lifetime, left time.Duration) {
+func (ev *Evaluator) noteUse(key string, lifetime, left time.Duration) {
 	keep := min(lifetime/3, useMax) + useStep
 	if lifetime < lifetimeMin || left > warningTime(lifetime)+keep {
 		return
@@ -56,18 +56,18 @@ func (fi *Evaluator) noteUse(key string, lifetime, left time.Duration) {
 	today := time.Now().Truncate(useStep)
 	n := span(key, today, today, keep, localstore.Heavy-1)
 	n.Keep = keep.Milliseconds()
-	fi.Memory.Add(n)
+	ev.Memory.Add(n)
 }
 
 // addCredentials adds the alarms about tokens and client certificates that are in use, and that expire soon
 // or have expired recently.
-func (fi *Evaluator) addCredentials(alarms raised) {
-	for _, t := range fi.usedTokens() {
-		if left := fi.TimeLeft(&t); left < warningTime(lifetimeOf(&t)) {
-			alarms.add(expiring(credentialName(&t), fi.Deadline(t.Created, t.Expires).AsTime(), left, replacement(&t)))
+func (ev *Evaluator) addCredentials(alarms raised) {
+	for _, t := range ev.usedTokens() {
+		if left := ev.TimeLeft(&t); left < warningTime(lifetimeOf(&t)) {
+			alarms.add(expiring(credentialName(&t), ev.Deadline(t.Created, t.Expires).AsTime(), left, replacement(&t)))
 		}
 	}
-	for text := range fi.inUse(adminPrefix) {
+	for text := range ev.inUse(adminPrefix) {
 		end, err := time.Parse(time.RFC3339, text)
 		if left := time.Until(end); err == nil && left.Abs() < checks.CertificateLeft {
 			alarms.add(expiring("certificate admin.crt", end, left, ""))
@@ -95,9 +95,9 @@ func replacement(t *access.Token) string {
 }
 
 // inUse returns the keys of the notes with a prefix that still count, without the prefix.
-func (fi *Evaluator) inUse(prefix string) map[string]bool {
+func (ev *Evaluator) inUse(prefix string) map[string]bool {
 	used := map[string]bool{}
-	for _, n := range fi.Memory.List(prefix) {
+	for _, n := range ev.Memory.List(prefix) {
 		if time.Now().UnixMilli() <= n.GetEnd()+n.GetKeep() {
 			used[strings.TrimPrefix(n.GetKey(), prefix)] = true
 		}
@@ -106,13 +106,13 @@ func (fi *Evaluator) inUse(prefix string) map[string]bool {
 }
 
 // usedTokens returns the tokens of enabled accounts that are in use.
-func (fi *Evaluator) usedTokens() (out []access.Token) {
-	used := fi.inUse(tokenPrefix)
+func (ev *Evaluator) usedTokens() (out []access.Token) {
+	used := ev.inUse(tokenPrefix)
 	if len(used) == 0 {
 		return nil
 	}
 	var book access.Book
-	fi.Cluster.Read(func(v storage.View) { book = v.Accounts() })
+	ev.Cluster.Read(func(v storage.View) { book = v.Accounts() })
 	for _, t := range book.Tokens() {
 		if a, _ := book.Account(t.Account); used[t.ID()] && !a.Disabled {
 			out = append(out, t)

@@ -12,10 +12,10 @@ import (
 
 func TestAdminCertificate_InUse(t *testing.T) {
 	for daysLeft, want := range map[int]int{300: 0, 20: 0, 10: 1, -1: 1, -15: 0} {
-		fi, alarms := &Evaluator{Memory: &localstore.Store{}}, raised{}
+		ev, alarms := &Evaluator{Memory: &localstore.Store{}}, raised{}
 		end := time.Now().AddDate(0, 0, daysLeft)
-		fi.NoteAdminCertificate(&x509.Certificate{NotBefore: end.AddDate(-1, 0, 0), NotAfter: end})
-		fi.addCredentials(alarms)
+		ev.NoteAdminCertificate(&x509.Certificate{NotBefore: end.AddDate(-1, 0, 0), NotAfter: end})
+		ev.addCredentials(alarms)
 		if len(alarms) != want {
 			t.Errorf("%d days left: got %v, want %d alarms", daysLeft, alarms, want)
 		}
@@ -23,10 +23,10 @@ func TestAdminCertificate_InUse(t *testing.T) {
 }
 
 func TestToken_OfAMonthlyJob(t *testing.T) {
-	fi := &Evaluator{Memory: &localstore.Store{}}
+	ev := &Evaluator{Memory: &localstore.Store{}}
 	token := &access.Token{Account: "robot", Name: "report", Role: access.Viewer, Expires: 90 * 86400}
-	fi.NoteToken(token, 29*24*time.Hour)
-	if len(fi.inUse(tokenPrefix)) != 1 {
+	ev.NoteToken(token, 29*24*time.Hour)
+	if len(ev.inUse(tokenPrefix)) != 1 {
 		t.Error("a call 29 days before the expiry does not count")
 	}
 	const want = `"report" a new token (dhcpctl user token add robot --role viewer)`

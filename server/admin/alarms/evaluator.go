@@ -72,20 +72,20 @@ type Evaluator struct {
 }
 
 // Report returns the report of this node. It calls no other node.
-func (fi *Evaluator) Report() (r NodeReport) {
+func (ev *Evaluator) Report() (r NodeReport) {
 	defer func() {
 		if recover() != nil { // The evaluation has the same panic. It keeps the earlier alarms, and adds one.
-			last, own := fi.alarms.last(), raised{}
+			last, own := ev.alarms.last(), raised{}
 			for subject := range last.alarms {
 				own[subject] = last.Alarm(subject)
 			}
 			r.addAlarms(own, last)
 		}
 	}()
-	list, st := fi.UnservedReports(), fi.Cluster.Status()
-	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil), Site: fi.siteCertificate()}
-	r.Waiting = fi.WaitingDevices()
-	own, last := fi.ownAlarms(&st, list), fi.alarms.last()
+	list, st := ev.UnservedReports(), ev.Cluster.Status()
+	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: ev.seen(nil), Site: ev.siteCertificate()}
+	r.Waiting = ev.WaitingDevices()
+	own, last := ev.ownAlarms(&st, list), ev.alarms.last()
 	for _, subject := range last.contested {
 		own.add(last.Alarm(subject))
 	}
@@ -130,10 +130,10 @@ type Evaluation struct {
 	contested []string
 	// confirmed is the result of Outlook.Confirmed.
 	confirmed time.Time
-	// revision and bearable are from the status at that time.
-	revision uint64
-	bearable int
-	scan     time.Duration // of the search for full pools
+	// revision and tolerance are from the status at that time.
+	revision  uint64
+	tolerance int
+	scan      time.Duration // of the search for full pools
 	// informed is true if this node has had a leader and a current state since it started.
 	informed bool
 }
@@ -190,29 +190,29 @@ func (a *alarms) last() *Evaluation {
 }
 
 // Run evaluates the alarms until ctx ends, so that their beginning is known even if nobody was watching.
-func (fi *Evaluator) Run(ctx context.Context) error {
-	for pause := AlarmPause; wallclock.Sleep(ctx, fi.alarms.pause.expect(pause)); {
-		pause = min(max(AlarmPause, scanShare*fi.AlarmsNow().scan), idlePauseMax)
+func (ev *Evaluator) Run(ctx context.Context) error {
+	for pause := AlarmPause; wallclock.Sleep(ctx, ev.alarms.pause.expect(pause)); {
+		pause = min(max(AlarmPause, scanShare*ev.AlarmsNow().scan), idlePauseMax)
 	}
 	return nil
 }
 
 // AlarmsNow returns the active alarms. The result is cached for AlarmPause.
-func (fi *Evaluator) AlarmsNow() *Evaluation { return fi.alarmsWithin(AlarmPause, reportPause) }
+func (ev *Evaluator) AlarmsNow() *Evaluation { return ev.alarmsWithin(AlarmPause, reportPause) }
 
 // List returns the active alarms for an operator who asks, with the most urgent first, and the verdict.
-func (fi *Evaluator) List() *adminv1.ListAlarmsResponse {
-	return fi.freshAlarms().List()
+func (ev *Evaluator) List() *adminv1.ListAlarmsResponse {
+	return ev.freshAlarms().List()
 }
 
 // ListFor is like List, but omits the alarms about other subnets. On a large site, it accepts the result of
 // the last periodic evaluation.
-func (fi *Evaluator) ListFor(subnets []string) *adminv1.ListAlarmsResponse {
+func (ev *Evaluator) ListFor(subnets []string) *adminv1.ListAlarmsResponse {
 	var all *Evaluation
-	if fi.needsEvaluation() {
-		all = fi.freshAlarms()
+	if ev.needsEvaluation() {
+		all = ev.freshAlarms()
 	} else {
-		all = fi.alarmsWithin(idlePauseMax, idlePauseMax)
+		all = ev.alarmsWithin(idlePauseMax, idlePauseMax)
 	}
 	part := *all
 	part.alarms = raised{}
@@ -225,20 +225,20 @@ func (fi *Evaluator) ListFor(subnets []string) *adminv1.ListAlarmsResponse {
 }
 
 // freshAlarms returns the alarms for an operator, who may have just removed a cause.
-func (fi *Evaluator) freshAlarms() *Evaluation {
-	if fi.needsEvaluation() {
-		fi.Reconsider()
+func (ev *Evaluator) freshAlarms() *Evaluation {
+	if ev.needsEvaluation() {
+		ev.Reconsider()
 	}
-	return fi.alarmsWithin(min(FreshForOperators, askedScanShare*fi.alarms.last().scan), FreshForOperators)
+	return ev.alarmsWithin(min(FreshForOperators, askedScanShare*ev.alarms.last().scan), FreshForOperators)
 }
 
 // needsEvaluation reports whether an operator must get a new result. An earlier result counts only if the
 // search for full pools is expensive, and the quorum and the configuration are the same.
-func (fi *Evaluator) needsEvaluation() bool {
-	st, last := fi.Cluster.Status(), fi.alarms.last()
+func (ev *Evaluator) needsEvaluation() bool {
+	st, last := ev.Cluster.Status(), ev.alarms.last()
 	var cheap bool
-	fi.Cluster.Read(func(v storage.View) { cheap = v.LeaseCount() < cheapScan })
-	return cheap || st.Revision != last.revision || st.LossesBearable != last.bearable
+	ev.Cluster.Read(func(v storage.View) { cheap = v.LeaseCount() < cheapScan })
+	return cheap || st.Revision != last.revision || st.FailureTolerance != last.tolerance
 }
 
 // List returns copies of the alarms, with the most urgent first, and the verdict.
@@ -256,8 +256,8 @@ func (s *Evaluation) List() *adminv1.ListAlarmsResponse {
 
 // alarmsWithin returns the active alarms. It evaluates them if the last result has reached the age own, and
 // then asks the other nodes if their reports have reached the age peers.
-func (fi *Evaluator) alarmsWithin(own, peers time.Duration) *Evaluation {
-	a := &fi.alarms
+func (ev *Evaluator) alarmsWithin(own, peers time.Duration) *Evaluation {
+	a := &ev.alarms
 	if a.pause.settling(a.last().looked) {
 		return a.last()
 	}
@@ -265,14 +265,14 @@ func (fi *Evaluator) alarmsWithin(own, peers time.Duration) *Evaluation {
 	defer a.mu.Unlock()
 	last := a.last()
 	if a.outdated.Swap(false) || time.Since(last.looked) >= own || time.Since(a.peers.asked) >= peers {
-		a.latest.Store(fi.evaluate(last, peers))
+		a.latest.Store(ev.evaluate(last, peers))
 	}
 	return a.last()
 }
 
 // failed returns the result of an evaluation that has panicked: the earlier alarms, and one that says so. A
 // bug in the alarms must not stop DHCP.
-func (fi *Evaluator) failed(last *Evaluation, cause any) *Evaluation {
+func (ev *Evaluator) failed(last *Evaluation, cause any) *Evaluation {
 	a := unknownKind.of("The alarms are out of date", &Alarm{
 		Subject: "alarms", Text: "their evaluation has failed", Details: "the evaluation of the alarms has failed",
 		Remedy: "report this bug, with the log of this node",
@@ -284,57 +284,57 @@ func (fi *Evaluator) failed(last *Evaluation, cause any) *Evaluation {
 	maps.Copy(s.alarms, last.alarms)
 	maps.Copy(s.began, last.began)
 	if last.alarms["alarms"] == nil {
-		fi.Log.Error("the alarms cannot be evaluated", "panic", cause, "stack", string(debug.Stack()))
+		ev.Log.Error("the alarms cannot be evaluated", "panic", cause, "stack", string(debug.Stack()))
 	}
 	return s
 }
 
 // evaluate finds the active alarms. The caller holds alarms.mu.
-func (fi *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Evaluation) {
+func (ev *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Evaluation) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			s = fi.failed(last, cause)
+			s = ev.failed(last, cause)
 		}
 	}()
-	st, now, peers := fi.Cluster.Status(), time.Now(), &fi.alarms.peers
+	st, now, peers := ev.Cluster.Status(), time.Now(), &ev.alarms.peers
 	// The configuration may have removed a cause.
 	due := time.Since(peers.asked) >= reportAge || peers.revision != st.Revision
 	if due {
-		fi.askPeers(&st)
+		ev.askPeers(&st)
 	}
-	outlook := fi.Outlook(&st, FreshForAlarms)
-	s = &Evaluation{alarms: fi.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
-	s.revision, s.bearable, s.confirmed = st.Revision, st.LossesBearable, outlook.Confirmed()
+	outlook := ev.Outlook(&st, FreshForAlarms)
+	s = &Evaluation{alarms: ev.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
+	s.revision, s.tolerance, s.confirmed = st.Revision, st.FailureTolerance, outlook.Confirmed()
 	s.contested = outlook.weighContested(s.alarms)
-	fi.addStuck(s.alarms, outlook)
+	ev.addStuck(s.alarms, outlook)
 	began := time.Now()
-	for _, short := range fi.shortages() {
+	for _, short := range ev.shortages() {
 		if short.Waits() || !isFullByDesign(short) {
 			addShortage(s.alarms, short, nil, nil)
 		}
 	}
-	fi.addLowPools(s.alarms, last.alarms)
-	fi.addQuarantines(s.alarms)
-	fi.addRecordFaults(s.alarms)
-	fi.addBackups(s.alarms, &st)
-	fi.addCredentials(s.alarms)
+	ev.addLowPools(s.alarms, last.alarms)
+	ev.addQuarantines(s.alarms)
+	ev.addRecordFaults(s.alarms)
+	ev.addBackups(s.alarms, &st)
+	ev.addCredentials(s.alarms)
 	s.scan = time.Since(began)
-	fi.addMisplaced(s.alarms)
+	ev.addMisplaced(s.alarms)
 	if !due && s.hasNewSince(last) { // Another node may have seen the alarm earlier.
-		fi.askPeers(&st)
+		ev.askPeers(&st)
 	}
 	peers.addTo(s.alarms)
-	addShared(s.alarms, fi.SharedAddresses(peers.reports))
-	for _, a := range fi.ownAlarms(&st, fi.UnservedReports()) {
+	addShared(s.alarms, ev.SharedAddresses(peers.reports))
+	for _, a := range ev.ownAlarms(&st, ev.UnservedReports()) {
 		s.alarms.add(a)
 	}
 	self := memberName(&st, st.Self)
-	fi.addRecovery(s.alarms)
+	ev.addRecovery(s.alarms)
 	addDesertedInterfaces(s.alarms, &st)
-	addSiteDifferences(s.alarms, peers.sites(self, fi.siteCertificate()))
+	addSiteDifferences(s.alarms, peers.sites(self, ev.siteCertificate()))
 	s.alarms.weigh(outlook.victims)
 	s.alarms.explain()
-	waiting := sync.OnceValue(func() int { return fi.CountVictims(peers.reports) })
+	waiting := sync.OnceValue(func() int { return ev.CountVictims(peers.reports) })
 	for subject, a := range s.alarms {
 		s.Texts[subject], a.Details = a.GetText(), cmp.Or(a.GetDetails(), subject+": "+a.GetText())
 		if k := kindOf(a); k >= quorumLost && k <= commitsStalled {
@@ -344,17 +344,17 @@ func (fi *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Eva
 			a.SeenBy = []string{self}
 		}
 	}
-	s.mutes = fi.applyMutes(s.alarms)
+	s.mutes = ev.applyMutes(s.alarms)
 	s.findBeginnings(last, peers, &st, now)
-	fi.alarms.diary.write(fi.Memory, s, &st, false)
+	ev.alarms.diary.write(ev.Memory, s, &st, false)
 	s.looked = time.Now()
 	return s
 }
 
 // askPeers fetches the reports of the other nodes. The caller holds alarms.mu.
-func (fi *Evaluator) askPeers(st *membership.Status) {
-	fi.alarms.peers.ask(fi.AskNode, st)
-	fi.alarms.reports.Store(new(fi.alarms.peers.reports))
+func (ev *Evaluator) askPeers(st *membership.Status) {
+	ev.alarms.peers.ask(ev.AskNode, st)
+	ev.alarms.reports.Store(new(ev.alarms.peers.reports))
 }
 
 // continues reports whether a was active in s.

@@ -14,8 +14,8 @@ import (
 
 // foreignServers returns the other DHCP servers that can take clients from the cluster. It omits the servers
 // that have gone, and the servers on links where the cluster assigns no addresses.
-func (fi *Evaluator) foreignServers() (out []ForeignServer) {
-	for _, f := range fi.Foreign() {
+func (ev *Evaluator) foreignServers() (out []ForeignServer) {
+	for _, f := range ev.Foreign() {
 		if seen := (server.ForeignServer{Last: f.Last}); f.Last.IsZero() || seen.Present(time.Now()) {
 			out = append(out, f)
 		}
@@ -23,8 +23,8 @@ func (fi *Evaluator) foreignServers() (out []ForeignServer) {
 	if len(out) == 0 {
 		return out
 	}
-	interfaces, unserved := fi.Describe().GetInterfaces(), map[string]bool{}
-	fi.Cluster.Read(func(v storage.View) {
+	interfaces, unserved := ev.Describe().GetInterfaces(), map[string]bool{}
+	ev.Cluster.Read(func(v storage.View) {
 		for _, i := range interfaces {
 			if v.Config() != nil && i.GetTrouble() == "" { // Otherwise its subnets are unknown.
 				unserved[i.GetName()] = !givesIPv4(v, i)

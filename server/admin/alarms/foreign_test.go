@@ -43,14 +43,14 @@ func TestRivals(t *testing.T) {
 			t.Fatal(tt.name, err, problems)
 		}
 		lan := &adminv1.ServedInterface{Name: "lan", Prefixes: []string{"10.5.0.2/24", "2001:db8:5::2/64"}}
-		fi := &Evaluator{
+		ev := &Evaluator{
 			Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: stateOnly{state: state}}},
 			Foreign: func() []ForeignServer { return []ForeignServer{{Interface: "lan", Last: time.Now().Add(-tt.silent)}} },
 			Describe: func() *adminv1.ExamineNodeResponse {
 				return &adminv1.ExamineNodeResponse{Interfaces: []*adminv1.ServedInterface{lan}}
 			},
 		}
-		if got := fi.foreignServers(); len(got) != tt.want {
+		if got := ev.foreignServers(); len(got) != tt.want {
 			t.Errorf("%s: got %v, want %d servers", tt.name, got, tt.want)
 		}
 	}

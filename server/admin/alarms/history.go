@@ -137,7 +137,7 @@ func (d *diary) write(m *localstore.Store, s *Evaluation, st *membership.Status,
 			if e.planned {
 				e.key += plannedSuffix
 			}
-			if wait > 0 && st.LossesBearable < 0 {
+			if wait > 0 && st.FailureTolerance < 0 {
 				e.key += noQuorumSuffix
 			}
 		}
@@ -167,7 +167,7 @@ func (d *diary) writeLeader(m *localstore.Store, st *membership.Status, renew bo
 		n.Rank = n.GetEnd() // A later reason corrects an earlier one.
 		m.Add(n)
 	}
-	leads := st.Leader == st.Self && st.LossesBearable >= 0
+	leads := st.Leader == st.Self && st.FailureTolerance >= 0
 	if d.term != 0 && (!leads || d.term != st.Term) {
 		note()
 		d.term = 0
@@ -221,20 +221,20 @@ func (e *episode) note(m *localstore.Store, self string) {
 }
 
 // Remember renews the notes of all lasting facts.
-func (fi *Evaluator) Remember() {
-	fi.alarms.mu.Lock()
-	defer fi.alarms.mu.Unlock()
-	st := fi.Cluster.Status()
-	fi.alarms.diary.write(fi.Memory, fi.alarms.last(), &st, true)
+func (ev *Evaluator) Remember() {
+	ev.alarms.mu.Lock()
+	defer ev.alarms.mu.Unlock()
+	st := ev.Cluster.Status()
+	ev.alarms.diary.write(ev.Memory, ev.alarms.last(), &st, true)
 }
 
 // History returns the entries that ended at since or later, with the latest beginning first.
-func (fi *Evaluator) History(ctx context.Context, since time.Time) (out []*adminv1.PastAlarm) {
-	active := fi.freshAlarms().alarms
-	fi.Remember()
-	fi.Memory.Exchange(ctx)
-	leaders := fi.Memory.List(leaderPrefix)
-	for _, n := range slices.Backward(fi.Memory.List(alarmPrefix)) {
+func (ev *Evaluator) History(ctx context.Context, since time.Time) (out []*adminv1.PastAlarm) {
+	active := ev.freshAlarms().alarms
+	ev.Remember()
+	ev.Memory.Exchange(ctx)
+	leaders := ev.Memory.List(leaderPrefix)
+	for _, n := range slices.Backward(ev.Memory.List(alarmPrefix)) {
 		if strings.HasSuffix(n.GetKey(), noQuorumSuffix) {
 			if n = withoutCutOffs(n, leaders); n == nil {
 				continue
@@ -265,7 +265,7 @@ func (fi *Evaluator) History(ctx context.Context, since time.Time) (out []*admin
 			Text: text, Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE,
 		}))
 	}
-	for running := fi.Memory.List(runningKey); len(running) > 1; running = running[1:] {
+	for running := ev.Memory.List(runningKey); len(running) > 1; running = running[1:] {
 		if running[0].GetRank() < feature.Memory {
 			continue // Nodes of an earlier release may have run, and these keep no notes.
 		}

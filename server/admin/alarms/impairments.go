@@ -71,7 +71,7 @@ func Impairments(b api.Backend, e Exchanges) []Impairment {
 	st := c.Status()
 	out := partialFailures(st.Causes)
 	// A lost quorum is reported elsewhere, and so is a node that is cut off from a leader that may be working.
-	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax && !apartFromLeader(&st) &&
+	if st.FailureTolerance >= 0 && st.CommitWait > commitWaitMax && !apartFromLeader(&st) &&
 		st.LeaderOfOthers == "" {
 		out = append(out, impaired(ImpairedCommits, commitsStalled.of("", &Alarm{
 			Subject: "commits", Node: memberName(&st, st.Leader), Age: knownAge(st.CommitWait),
@@ -82,7 +82,7 @@ func Impairments(b api.Backend, e Exchanges) []Impairment {
 	self := memberName(&st, st.Self)
 	if st.Unapplied > 0 && st.Leader == "" && st.ServedWithoutQuorum == 0 {
 		remedy := "start nodes until a majority runs"
-		if st.LossesBearable >= 0 || st.LeaderOfOthers != "" {
+		if st.FailureTolerance >= 0 || st.LeaderOfOthers != "" {
 			remedy = "wait for the election, or repair the calls or disks that are named here"
 		}
 		out = append(out, impaired(ImpairedLog, logUnapplied.of(self, &Alarm{

@@ -48,7 +48,7 @@ func TestImpairments(t *testing.T) {
 		{"an election", func(s *membership.Status) { s.CommitWait = 2 * time.Second }, alarms.Exchanges{}, ""},
 		{"nothing is committed", func(s *membership.Status) { s.CommitWait = 9 * time.Second }, alarms.Exchanges{}, "commits"},
 		{"there is no quorum, which is said elsewhere", func(s *membership.Status) {
-			s.CommitWait, s.LossesBearable = time.Hour, -1
+			s.CommitWait, s.FailureTolerance = time.Hour, -1
 		}, alarms.Exchanges{}, ""},
 		{"the only node of a link is gone", func(s *membership.Status) {
 			s.Members = append(s.Members, on("10.1.0.2", false))

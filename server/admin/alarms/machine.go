@@ -33,26 +33,26 @@ const lostFolderRemedy = "do not stop the node. First write a passphrase into th
 	"join. Then run dhcpctl cluster recovery confirm --credentials --labels"
 
 // ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
-func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) raised {
-	alarms, self := raised{}, fi.SelfName()
-	if fi.ClosedPorts != nil {
-		for part, why := range fi.ClosedPorts.List() {
+func (ev *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) raised {
+	alarms, self := raised{}, ev.SelfName()
+	if ev.ClosedPorts != nil {
+		for part, why := range ev.ClosedPorts.List() {
 			alarms.add(portClosed.of(part+" on node "+self, &Alarm{
 				Subject: part + " on " + self, Text: "the node serves DHCP without it: " + why, Node: self,
 			}))
 		}
 	}
-	fi.addUnserved(alarms, reports)
-	for _, i := range fi.BootImpairments() {
+	ev.addUnserved(alarms, reports)
+	for _, i := range ev.BootImpairments() {
 		alarms.add(i.alarm)
 	}
-	for _, o := range fi.OmittedOptions() {
+	for _, o := range ev.OmittedOptions() {
 		alarms.add(optionOmitted.of(strings.TrimPrefix(o.GetSubject(), "option "), &Alarm{
 			Subject: o.GetSubject(), Text: "did not fit into replies", Details: o.GetSubject() + " " + o.GetText(),
 		}))
 	}
-	fi.addForeign(alarms, self)
-	fi.addDisk(alarms, st, self)
+	ev.addForeign(alarms, self)
+	ev.addDisk(alarms, st, self)
 	addLostFolder(alarms, st, self)
 	if st.SetAside != "" {
 		alarms.add(changesSetAside.of(self, &Alarm{
@@ -60,10 +60,10 @@ func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 			Details: "on node " + self + ", " + st.SetAside, Node: self,
 		}))
 	}
-	fi.addOutputs(alarms, self)
-	x := fi.Describe()
-	fi.addInterfaces(alarms, st, x)
-	fi.addCertificates(alarms, x)
+	ev.addOutputs(alarms, self)
+	x := ev.Describe()
+	ev.addInterfaces(alarms, st, x)
+	ev.addCertificates(alarms, x)
 	for _, a := range alarms {
 		a.SeenBy = []string{self}
 	}
@@ -71,9 +71,9 @@ func (fi *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 }
 
 // addOutputs adds an alarm for each optional output that this node cannot write.
-func (fi *Evaluator) addOutputs(alarms raised, self string) {
-	all := map[string]error{"history of alarms": fi.Memory.Err()}
-	maps.Copy(all, fi.Outputs())
+func (ev *Evaluator) addOutputs(alarms raised, self string) {
+	all := map[string]error{"history of alarms": ev.Memory.Err()}
+	maps.Copy(all, ev.Outputs())
 	for name, err := range all {
 		if err != nil {
 			alarms.add(outputFailing.of(name+" of node "+self, &Alarm{
@@ -85,8 +85,8 @@ func (fi *Evaluator) addOutputs(alarms raised, self string) {
 
 // addForeign adds the other DHCP servers whose replies this node has seen. addUnserved adds the servers that
 // only clients name.
-func (fi *Evaluator) addForeign(alarms raised, self string) {
-	for _, f := range fi.foreignServers() {
+func (ev *Evaluator) addForeign(alarms raised, self string) {
+	for _, f := range ev.foreignServers() {
 		a := &Alarm{
 			Subject: "DHCP server " + f.Addr.String(), Node: self,
 			Text: "not part of this cluster, and not in known-servers",
@@ -106,7 +106,7 @@ func (fi *Evaluator) addForeign(alarms raised, self string) {
 }
 
 // addDisk adds the alarm about this node's disk and, on the leader, about new leases that it refuses.
-func (fi *Evaluator) addDisk(alarms raised, st *membership.Status, self string) {
+func (ev *Evaluator) addDisk(alarms raised, st *membership.Status, self string) {
 	d := st.Disk
 	if low := diskspace.Low(d.Free, d.Total); low || diskspace.Tight(d.Free, d.Total) {
 		kind, text := diskLow, "filling up: new clients get no address when most nodes run out of space"
@@ -118,7 +118,7 @@ func (fi *Evaluator) addDisk(alarms raised, st *membership.Status, self string) 
 			text = "too full for new leases: new clients get an address only while most nodes have space"
 		}
 		details := fmt.Sprintf("the disk with %s of node %s has %d MiB free, %d %%, and is %s",
-			filepath.Dir(fi.Memory.Path), self, d.Free>>20, d.Free*100/d.Total, text)
+			filepath.Dir(ev.Memory.Path), self, d.Free>>20, d.Free*100/d.Total, text)
 		if d.NoFiles {
 			details = "the disk of node " + self + " has no inodes left (df -i), and is " + text
 		}
@@ -148,7 +148,7 @@ func addLostFolder(alarms raised, st *membership.Status, self string) {
 }
 
 // addInterfaces adds the alarms about the interfaces of this node, which x describes.
-func (fi *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *adminv1.ExamineNodeResponse) {
+func (ev *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *adminv1.ExamineNodeResponse) {
 	self := x.GetNodeName()
 	var working []*adminv1.ServedInterface
 	for _, i := range x.GetInterfaces() {
@@ -166,7 +166,7 @@ func (fi *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *admi
 	if st.Revision == 0 || allFailed {
 		return
 	}
-	nodes, subnets := NodesOf(*st), fi.subnetsOf(working)
+	nodes, subnets := NodesOf(*st), ev.subnetsOf(working)
 	faults := checks.NoInterface(x, nodes)
 	for _, i := range working {
 		faults = append(faults, checks.Interface(self, i, subnets)...)
@@ -181,12 +181,12 @@ func (fi *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *admi
 }
 
 // addCertificates adds the alarms about the certificates of this node, which x describes.
-func (fi *Evaluator) addCertificates(alarms raised, x *adminv1.ExamineNodeResponse) {
+func (ev *Evaluator) addCertificates(alarms raised, x *adminv1.ExamineNodeResponse) {
 	self := x.GetNodeName()
 	if faults := checks.SiteCertificate(x, time.Now()); len(faults) > 0 {
 		alarms.add(siteCertificate.of(self, alarmAbout("site certificate of "+self, self, faults)))
 	}
-	cert, _, err := fi.Identity()
+	cert, _, err := ev.Identity()
 	if err != nil || cert.Leaf == nil {
 		return
 	}
@@ -206,7 +206,7 @@ func alarmAbout(subject, node string, faults []checks.Fault) *Alarm {
 }
 
 // subnetsOf returns the subnets that may be on the interfaces, and the first IPv6 subnet with pools.
-func (fi *Evaluator) subnetsOf(interfaces []*adminv1.ServedInterface) (out []*checks.Subnet) {
+func (ev *Evaluator) subnetsOf(interfaces []*adminv1.ServedInterface) (out []*checks.Subnet) {
 	var own []netip.Addr
 	for _, i := range interfaces {
 		for _, p := range checks.Prefixes(i) {
@@ -214,7 +214,7 @@ func (fi *Evaluator) subnetsOf(interfaces []*adminv1.ServedInterface) (out []*ch
 		}
 	}
 	six := false
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) {
 		for _, s := range v.Config().Subnets() {
 			first := !six && s.Prefix.Addr().Is6() && len(s.Pools) > 0
 			if s.Delegates || !first && len(s.Interfaces) == 0 && !slices.ContainsFunc(own, s.Prefix.Contains) {
@@ -246,7 +246,7 @@ func addDesertedInterfaces(alarms raised, st *membership.Status) {
 		if kindOf(a) != interfaceUnserved {
 			continue
 		}
-		if count[name]++; count[name] == running && st.LossesBearable >= 0 { // Otherwise others may run.
+		if count[name]++; count[name] == running && st.FailureTolerance >= 0 { // Otherwise others may run.
 			alarms.add(linkDeserted.of("its "+name, &Alarm{
 				Subject: name, Text: "the clients there get no answer from any node", Remedy: a.GetRemedy(),
 			}))
@@ -255,11 +255,11 @@ func addDesertedInterfaces(alarms raised, st *membership.Status) {
 }
 
 // siteCertificate returns the value of NodeReport.Site for this node.
-func (fi *Evaluator) siteCertificate() *string {
-	if fi.Site == nil {
+func (ev *Evaluator) siteCertificate() *string {
+	if ev.Site == nil {
 		return nil
 	}
-	cert, _ := fi.Site()
+	cert, _ := ev.Site()
 	if cert == nil {
 		return new("")
 	}

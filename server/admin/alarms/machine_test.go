@@ -24,8 +24,8 @@ func TestAddDisk(t *testing.T) {
 			{Node: storage.Node{ID: "a"}, DiskLow: c.stopped}, {Node: storage.Node{ID: "b"}, DiskLow: true},
 		}}
 		st.Disk.Free, st.Disk.Total = c.free, 100<<30
-		alarms, fi := raised{}, &Evaluator{Memory: &localstore.Store{}}
-		fi.addDisk(alarms, st, "n1")
+		alarms, ev := raised{}, &Evaluator{Memory: &localstore.Store{}}
+		ev.addDisk(alarms, st, "n1")
 		if a := alarms["disk space of n1"]; a.GetKind() != c.kind || !strings.HasPrefix(a.GetText(), c.text) {
 			t.Errorf("%d MiB free: got %v, want %s: %s", c.free>>20, a, c.kind, c.text)
 		}

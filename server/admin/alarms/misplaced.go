@@ -56,21 +56,21 @@ func (m *misplacement) hasAsked() bool {
 
 // misplaced returns the reserved devices that have asked, and have other addresses. A large site finds a new
 // one later, but sees its end at once.
-func (fi *Evaluator) misplaced(conf *config.Compiled) (found []misplacement) {
-	cache := &fi.misplacedLast
+func (ev *Evaluator) misplaced(conf *config.Compiled) (found []misplacement) {
+	cache := &ev.misplacedLast
 	began := time.Now()
 	searches := !began.Before(cache.next)
 	var addresses []netip.Addr
 	var read int
 	if searches {
-		addresses, read = fi.withOtherClaims(conf)
+		addresses, read = ev.withOtherClaims(conf)
 	} else {
 		for a := range cache.reserved {
 			addresses = append(addresses, a)
 		}
 	}
 	var silent []misplacement
-	for _, m := range fi.misplacedAt(addresses) {
+	for _, m := range ev.misplacedAt(addresses) {
 		switch {
 		case m.hasAsked(), cache.reserved[m.Asker.Addr] == m.claimant():
 			found = append(found, m)
@@ -81,7 +81,7 @@ func (fi *Evaluator) misplaced(conf *config.Compiled) (found []misplacement) {
 	if read > searchedAlways {
 		cache.next = time.Now().Add(searchPause * time.Since(began))
 	}
-	found = append(found, fi.renewers(silent)...)
+	found = append(found, ev.renewers(silent)...)
 	cache.reserved = make(map[netip.Addr]claimant, len(found))
 	for i := range found {
 		cache.reserved[found[i].Asker.Addr] = found[i].claimant()
@@ -91,10 +91,10 @@ func (fi *Evaluator) misplaced(conf *config.Compiled) (found []misplacement) {
 
 // withOtherClaims returns the addresses of the running leases for whose holders other addresses are reserved,
 // and the number of leases that it has read.
-func (fi *Evaluator) withOtherClaims(conf *config.Compiled) (addresses []netip.Addr, read int) {
+func (ev *Evaluator) withOtherClaims(conf *config.Compiled) (addresses []netip.Addr, read int) {
 	var now lease.Instant
 	var records bool
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) {
 		now = v.Clock()
 		records = v.Reservations().Any()
 	})
@@ -103,7 +103,7 @@ func (fi *Evaluator) withOtherClaims(conf *config.Compiled) (addresses []netip.A
 		return nil, 0
 	}
 	var l lease.Lease // A variable of the loop would be allocated for each lease.
-	for l = range fi.Walk(context.Background(), netip.Prefix{}, netip.Addr{}) {
+	for l = range ev.Walk(context.Background(), netip.Prefix{}, netip.Addr{}) {
 		read++
 		if l.StatusAt(now) != lease.Bound {
 			continue
@@ -117,10 +117,10 @@ func (fi *Evaluator) withOtherClaims(conf *config.Compiled) (addresses []netip.A
 
 // misplacedAt returns the misplaced holders of addresses. It reads a few at a time, so that the log does not
 // wait.
-func (fi *Evaluator) misplacedAt(addresses []netip.Addr) (found []misplacement) {
+func (ev *Evaluator) misplacedAt(addresses []netip.Addr) (found []misplacement) {
 	for some := range slices.Chunk(addresses, api.CountedAtOnce) {
 		found = slices.Grow(found, len(some))
-		fi.Cluster.Read(func(v storage.View) {
+		ev.Cluster.Read(func(v storage.View) {
 			var configured lease.Instant
 			for _, r := range v.History() {
 				configured = r.At
@@ -142,7 +142,7 @@ func (fi *Evaluator) misplacedAt(addresses []netip.Addr) (found []misplacement) 
 }
 
 // renewers returns those devices of list whose leases a node has renewed since the change, without a commit.
-func (fi *Evaluator) renewers(list []misplacement) []misplacement {
+func (ev *Evaluator) renewers(list []misplacement) []misplacement {
 	if len(list) == 0 {
 		return nil
 	}
@@ -150,7 +150,7 @@ func (fi *Evaluator) renewers(list []misplacement) []misplacement {
 	for i := range list {
 		q.Holders = append(q.Holders, lastseen.Holder{Client: list[i].Asker.Client, Hardware: list[i].Asker.CHAddr})
 	}
-	messages, _ := api.AskLastMessages(context.Background(), fi.Backend, &q)
+	messages, _ := api.AskLastMessages(context.Background(), ev.Backend, &q)
 	renewed := map[netip.Addr]time.Time{}
 	for _, m := range messages {
 		for _, l := range &m.Leases {
@@ -160,20 +160,20 @@ func (fi *Evaluator) renewers(list []misplacement) []misplacement {
 		}
 	}
 	return slices.DeleteFunc(list, func(m misplacement) bool {
-		return !renewed[m.Asker.Addr].After(fi.Cluster.Wall(m.changed.Add(1)))
+		return !renewed[m.Asker.Addr].After(ev.Cluster.Wall(m.changed.Add(1)))
 	})
 }
 
 // addMisplaced adds an alarm for each subnet in which reserved devices have got other addresses. A declined
 // address has its own alarm. The field subnet stays empty, because the pages of all devices there would show
 // the alarm.
-func (fi *Evaluator) addMisplaced(alarms raised) {
+func (ev *Evaluator) addMisplaced(alarms raised) {
 	var conf *config.Compiled
-	fi.Cluster.Read(func(v storage.View) { conf = v.Config() })
+	ev.Cluster.Read(func(v storage.View) { conf = v.Config() })
 	if conf == nil {
 		return
 	}
-	all := fi.misplaced(conf)
+	all := ev.misplaced(conf)
 	slices.SortFunc(all, func(a, b misplacement) int {
 		return cmp.Or(a.Reserved.Compare(b.Reserved), cmp.Compare(b.Asker.Last, a.Asker.Last),
 			a.Asker.Addr.Compare(b.Asker.Addr))
@@ -186,7 +186,7 @@ func (fi *Evaluator) addMisplaced(alarms raised) {
 	}
 	for sub, list := range bySubnet {
 		first := &list[0]
-		reason, remedy := fi.whyMisplaced(conf, first)
+		reason, remedy := ev.whyMisplaced(conf, first)
 		instead := humanize.Each(list, func(m misplacement) string { return m.has() + " instead of " + m.wants() })
 		alarms.add(reservationBooked.of(subnetName(sub), &Alarm{
 			Subject: "reservations in " + sub.Prefix.String(),
@@ -209,15 +209,15 @@ func OverruledAdvice(conf *config.Compiled, m *blocked.Misplacement) string {
 
 // whyMisplaced returns the cause of m and its remedy. The remedy also names the cause, because lists of
 // alarms show it without the details.
-func (fi *Evaluator) whyMisplaced(conf *config.Compiled, m *misplacement) (reason, remedy string) {
+func (ev *Evaluator) whyMisplaced(conf *config.Compiled, m *misplacement) (reason, remedy string) {
 	if m.Overruling != nil {
 		return "the reservation of " + m.wants() + " does not apply", OverruledAdvice(conf, &m.Misplacement)
 	}
-	if node := fi.nodeAt(m.Reserved); node != "" && m.Bits == 0 {
+	if node := ev.nodeAt(m.Reserved); node != "" && m.Bits == 0 {
 		reason = m.wants() + " is an address of node " + node
 		return reason, reason + ": reserve another address for the device that has " + m.has()
 	}
-	if x := fi.Blocked(&m.Block); x != nil {
+	if x := ev.Blocked(&m.Block); x != nil {
 		if x.GetRemedy() != "" {
 			remedy = m.wants() + " is booked for " + x.GetHolder() + ": " + x.GetRemedy()
 		}
@@ -229,8 +229,8 @@ func (fi *Evaluator) whyMisplaced(conf *config.Compiled, m *misplacement) (reaso
 }
 
 // nodeAt returns the name of the node that has address a, or "".
-func (fi *Evaluator) nodeAt(a netip.Addr) (name string) {
-	fi.Cluster.Read(func(v storage.View) {
+func (ev *Evaluator) nodeAt(a netip.Addr) (name string) {
+	ev.Cluster.Read(func(v storage.View) {
 		for _, n := range v.Nodes() {
 			if !n.Removed && slices.Contains(slices.Concat(n.Addresses, n.Addresses6), a) {
 				name = n.Name

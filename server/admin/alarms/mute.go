@@ -23,7 +23,7 @@ const MuteMax = localstore.Keep
 const mutePrefix = "mute "
 
 // NewMute returns a mute for a, without its time, reason and author.
-func (fi *Evaluator) NewMute(a *Alarm) *Mute {
+func (ev *Evaluator) NewMute(a *Alarm) *Mute {
 	m := &Mute{
 		Subject: a.GetSubject(), Kind: a.GetKind(), Severity: a.GetSeverity(), DeviceCount: a.GetDeviceCount(),
 	}
@@ -31,7 +31,7 @@ func (fi *Evaluator) NewMute(a *Alarm) *Mute {
 		// An extension at a quiet time must cover the busy times too.
 		m.Kind, m.Severity = earlier.GetKind(), earlier.GetSeverity()
 	}
-	for _, n := range NodesOf(fi.Cluster.Status()) {
+	for _, n := range NodesOf(ev.Cluster.Status()) {
 		if n.GetName() == a.GetNode() && strings.HasSuffix(a.GetSubject(), " "+n.GetName()) {
 			m.NodeId = n.GetId()
 		}
@@ -40,35 +40,35 @@ func (fi *Evaluator) NewMute(a *Alarm) *Mute {
 }
 
 // inForce reports whether m has time left, and whether its node, if it has one, is still a member.
-func (fi *Evaluator) inForce(m *Mute) bool {
+func (ev *Evaluator) inForce(m *Mute) bool {
 	if !m.GetEndTime().AsTime().After(time.Now()) {
 		return false
 	}
 	isMuted := func(n membership.Member) bool { return string(n.Node.ID) == m.GetNodeId() && !n.Node.Removed }
-	return m.GetNodeId() == "" || slices.ContainsFunc(fi.Cluster.Status().Members, isMuted)
+	return m.GetNodeId() == "" || slices.ContainsFunc(ev.Cluster.Status().Members, isMuted)
 }
 
 // muteNote returns the note that replaces the earlier mutes of the same alarm, even if this node's clock is
 // behind that of the node that made them.
-func (fi *Evaluator) muteNote(m *Mute) *localstore.Note {
+func (ev *Evaluator) muteNote(m *Mute) *localstore.Note {
 	now := time.Now().UnixMilli()
 	n := &localstore.Note{
 		Key: mutePrefix + m.GetKind() + " " + m.GetSubject(), Start: now, End: now, Weight: localstore.Heavy,
 		Reach: 2 * MuteMax.Milliseconds(), Keep: MuteMax.Milliseconds(), Body: localstore.Encode(m),
 	}
-	n.Rank = max(now, fi.Memory.Near(n).GetRank()+1)
+	n.Rank = max(now, ev.Memory.Near(n).GetRank()+1)
 	return n
 }
 
 // SetMute stores a mute on all running nodes. A mute whose time is over ends the earlier mute.
-func (fi *Evaluator) SetMute(ctx context.Context, m *Mute) error {
-	err := fi.Memory.Spread(ctx, fi.muteNote(m))
-	fi.Reconsider()
+func (ev *Evaluator) SetMute(ctx context.Context, m *Mute) error {
+	err := ev.Memory.Spread(ctx, ev.muteNote(m))
+	ev.Reconsider()
 	return err
 }
 
 // Reconsider makes the next call evaluate the alarms again.
-func (fi *Evaluator) Reconsider() { fi.alarms.outdated.Store(true) }
+func (ev *Evaluator) Reconsider() { ev.alarms.outdated.Store(true) }
 
 // covered returns the active alarm to which m applies, or nil. A pool that is full by design is nearly full
 // whenever a lease has ended. The alarm about stuck devices changes with their number and their relay agents.
@@ -101,15 +101,15 @@ func linkIn(subject string) string {
 
 // applyMutes marks the muted alarms, and their consequences unless these are more severe. It ends the mutes
 // whose alarms have become more severe, and returns the others.
-func (fi *Evaluator) applyMutes(alarms raised) (mutes []*Mute) {
-	for _, n := range fi.Memory.List(mutePrefix) {
+func (ev *Evaluator) applyMutes(alarms raised) (mutes []*Mute) {
+	for _, n := range ev.Memory.List(mutePrefix) {
 		m := new(Mute)
-		if proto.Unmarshal(n.GetBody(), m) != nil || !fi.inForce(m) {
+		if proto.Unmarshal(n.GetBody(), m) != nil || !ev.inForce(m) {
 			continue
 		}
 		if a := covered(m, alarms); a.GetSeverity() > m.GetSeverity() {
 			m.EndTime = &timestamppb.Timestamp{}
-			fi.Memory.Add(fi.muteNote(m))
+			ev.Memory.Add(ev.muteNote(m))
 			continue
 		} else if a != nil {
 			a.Mute = m

@@ -23,7 +23,7 @@ func NodesOf(st membership.Status) []*adminv1.Node {
 			continue
 		}
 		n := nodeOf(&st.Members[i], st.Self)
-		if n.GetSelf() && checks.Sound(n) && st.LossesBearable < 0 && st.Unapplied > 0 {
+		if n.GetSelf() && checks.Sound(n) && st.FailureTolerance < 0 && st.Unapplied > 0 {
 			n.Trouble = "serves no client until there is a quorum"
 			if st.ServedWithoutQuorum > 0 {
 				n.Trouble = "serves only reserved devices until there is a quorum"

@@ -14,10 +14,10 @@ const OmissionRemedy = "shorten the option, restrict other options to the classe
 	"or let the client allow larger replies (option 57)"
 
 // OmittedOptions describes the options that did not fit into replies of this node, one entry per option.
-func (fi *Evaluator) OmittedOptions() (out []*adminv1.Impairment) {
+func (ev *Evaluator) OmittedOptions() (out []*adminv1.Impairment) {
 	var first []server.Omission
 	var replies, links [256]uint64
-	for _, o := range fi.Omissions() {
+	for _, o := range ev.Omissions() {
 		if links[o.Code]++; links[o.Code] == 1 {
 			first = append(first, o)
 		}
@@ -25,7 +25,7 @@ func (fi *Evaluator) OmittedOptions() (out []*adminv1.Impairment) {
 	}
 	for _, o := range first {
 		name, where := strconv.Itoa(int(o.Code)), o.Link
-		fi.Cluster.Read(func(v storage.View) { name += " (" + v.Config().Config.Definitions().Name(o.Code) + ")" })
+		ev.Cluster.Read(func(v storage.View) { name += " (" + v.Config().Config.Definitions().Name(o.Code) + ")" })
 		if links[o.Code] > 1 {
 			where += fmt.Sprintf(" and %d more", links[o.Code]-1)
 		}

@@ -62,20 +62,20 @@ type Outlook struct {
 }
 
 // Outlook returns the outlook in this node's view.
-func (fi *Evaluator) Outlook(st *membership.Status, maxAge time.Duration) *Outlook {
-	o := &Outlook{Site: redundancy.SiteOf(st.Members), victims: fi.victimsByCause()}
-	o.Quorate, o.now = st.LossesBearable >= 0 && o.HasQuorum(0), o.Serving(0)
+func (ev *Evaluator) Outlook(st *membership.Status, maxAge time.Duration) *Outlook {
+	o := &Outlook{Site: redundancy.SiteOf(st.Members), victims: ev.victimsByCause()}
+	o.Quorate, o.now = st.FailureTolerance >= 0 && o.HasQuorum(0), o.Serving(0)
 	o.canWin = o.Where(func(m *membership.Member) bool { return slices.Contains(st.Arbiter.CanWin, m.Node.ID) })
 	var c *config.Compiled
-	fi.Cluster.Read(func(v storage.View) { c = v.Config() })
+	ev.Cluster.Read(func(v storage.View) { c = v.Config() })
 	if c == nil {
 		return o
 	}
-	o.Segments, o.noQuorum = coverage.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), noQuorumSubnets(c)
+	o.Segments, o.noQuorum = coverage.Segments(o.Site, c, ev.Sources.Reports(st, maxAge)), noQuorumSubnets(c)
 	o.links = c.Links
 	o.speakers = map[*config.Link]*coverage.Segment{}
 	o.barren = func(l *config.Link) (is bool) {
-		fi.Cluster.Read(func(v storage.View) { is = !waiting.GivesAddresses(v, l) })
+		ev.Cluster.Read(func(v storage.View) { is = !waiting.GivesAddresses(v, l) })
 		return is
 	}
 	for _, g := range o.Segments {

@@ -21,16 +21,16 @@ const (
 )
 
 // eachLink calls f for all links. It locks the state for one batch of links at a time.
-func (fi *Evaluator) eachLink(f func(storage.View, *config.Link, config.Moment)) {
+func (ev *Evaluator) eachLink(f func(storage.View, *config.Link, config.Moment)) {
 	var links []*config.Link
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) {
 		if v.Config() != nil {
 			links = v.Config().Links
 		}
 	})
 	now := config.Moment(time.Now().Unix())
 	for chunk := range slices.Chunk(links, api.CountedAtOnce) {
-		fi.Cluster.Read(func(v storage.View) {
+		ev.Cluster.Read(func(v storage.View) {
 			for _, link := range chunk {
 				f(v, link, now)
 			}
@@ -39,8 +39,8 @@ func (fi *Evaluator) eachLink(f func(storage.View, *config.Link, config.Moment))
 }
 
 // shortages returns the shortages on all links.
-func (fi *Evaluator) shortages() (out []*shortage.Shortage) {
-	fi.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
+func (ev *Evaluator) shortages() (out []*shortage.Shortage) {
+	ev.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
 		found := shortage.OnLink(v, link, now)
 		for i := range found {
 			out = append(out, &found[i])
@@ -60,8 +60,8 @@ func isFullByDesign(s *shortage.Shortage) bool {
 
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open
 // to them. active holds the earlier alarms.
-func (fi *Evaluator) addLowPools(alarms, active raised) {
-	fi.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
+func (ev *Evaluator) addLowPools(alarms, active raised) {
+	ev.eachLink(func(v storage.View, link *config.Link, now config.Moment) {
 		for _, sub := range link.Subnets {
 			for _, p := range sub.Pools {
 				if v.Use(p) < (100-enoughPercent)*10 {

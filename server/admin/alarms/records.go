@@ -32,14 +32,14 @@ type recordCache struct {
 }
 
 // recordFaults searches the records, if they or the configuration have changed.
-func (fi *Evaluator) recordFaults() recordFaults {
-	cache := &fi.records
+func (ev *Evaluator) recordFaults() recordFaults {
+	cache := &ev.records
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	var conf *config.Compiled
 	var book *reservation.Book
 	var nodes []storage.Node
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) {
 		conf = v.Config()
 		if conf == nil || conf == cache.conf && v.Reservations().Revision == cache.book.Revision {
 			return
@@ -100,9 +100,9 @@ func numbered(book *reservation.Book, numbers []uint64) iter.Seq[reservation.Rec
 }
 
 // addRecordFaults adds the alarms about stored records.
-func (fi *Evaluator) addRecordFaults(alarms raised) {
-	fi.addWithheldScripts(alarms)
-	faults := fi.recordFaults()
+func (ev *Evaluator) addRecordFaults(alarms raised) {
+	ev.addWithheldScripts(alarms)
+	faults := ev.recordFaults()
 	if faults.homeless.Count > 0 {
 		alarms.add(reservationsHomeless.of("", &Alarm{
 			Subject: "reservations", Text: "these have no subnet, and so no effect: " + faults.homeless.String(),
@@ -117,8 +117,8 @@ func (fi *Evaluator) addRecordFaults(alarms raised) {
 }
 
 // RefusedValues describes the first reservations with a value that a boot script refuses.
-func (fi *Evaluator) RefusedValues() (out []*adminv1.Impairment) {
-	for _, e := range fi.recordFaults().scripts.Examples {
+func (ev *Evaluator) RefusedValues() (out []*adminv1.Impairment) {
+	for _, e := range ev.recordFaults().scripts.Examples {
 		out = append(out, &adminv1.Impairment{
 			Kind: impairedBoot, Subject: e.Device, Text: "cannot get " + e.Why,
 			Remedy: "correct the reservation, and others with such a value; dhcpctl device " + e.Device + " shows it",

@@ -20,13 +20,13 @@ type withheldCache struct {
 }
 
 // withheldScripts searches the records, if they or the old labels have changed.
-func (fi *Evaluator) withheldScripts() boot.Withheld {
-	cache := &fi.withheld
+func (ev *Evaluator) withheldScripts() boot.Withheld {
+	cache := &ev.withheld
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	var conf *config.Compiled
 	var book *reservation.Book
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) {
 		if !v.OldLabels().Equal(cache.old) || v.Reservations().Revision != cache.revision {
 			cache.old = v.OldLabels()
 			cache.revision = v.Reservations().Revision
@@ -41,9 +41,9 @@ func (fi *Evaluator) withheldScripts() boot.Withheld {
 }
 
 // addWithheldScripts adds the alarm about the boot scripts that a restore has withheld.
-func (fi *Evaluator) addWithheldScripts(alarms raised) {
+func (ev *Evaluator) addWithheldScripts(alarms raised) {
 	const named = 3
-	found := fi.withheldScripts()
+	found := ev.withheldScripts()
 	if found.Machines == 0 {
 		return
 	}

@@ -35,8 +35,8 @@ type SharedAddress struct {
 }
 
 // seen returns the evidence of clones that this node and the nodes in reports have outside the log.
-func (fi *Evaluator) seen(reports map[storage.NodeID]*NodeReport) []storage.SharedAddress {
-	all := fi.SeenShared()
+func (ev *Evaluator) seen(reports map[storage.NodeID]*NodeReport) []storage.SharedAddress {
+	all := ev.SeenShared()
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		if r := reports[id]; r != nil {
 			all = append(all, r.Shared...)
@@ -47,11 +47,11 @@ func (fi *Evaluator) seen(reports map[storage.NodeID]*NodeReport) []storage.Shar
 
 // SharedAddresses returns the addresses that several machines use now, in ascending order. reports are those
 // of the other nodes, and may be nil.
-func (fi *Evaluator) SharedAddresses(reports map[storage.NodeID]*NodeReport) (out []SharedAddress) {
+func (ev *Evaluator) SharedAddresses(reports map[storage.NodeID]*NodeReport) (out []SharedAddress) {
 	var now lease.Instant
-	fi.Cluster.Read(func(v storage.View) { now = v.Clock() })
-	now, seen := fi.EstimateClock(now), fi.seen(reports)
-	fi.Cluster.Read(func(v storage.View) {
+	ev.Cluster.Read(func(v storage.View) { now = v.Clock() })
+	now, seen := ev.EstimateClock(now), ev.seen(reports)
+	ev.Cluster.Read(func(v storage.View) {
 		list := v.SharedAddresses(now, seen...)
 		for i := range list {
 			s := &list[i]

@@ -33,7 +33,7 @@ func (o *Outlook) stuckOn(g *coverage.Segment) *Alarm {
 
 // addStuck adds the alarms about stuck devices that are no impairment of a segment: they are too few on their
 // link, or their link has no segment, because it has only BOOTP clients.
-func (fi *Evaluator) addStuck(alarms raised, o *Outlook) {
+func (ev *Evaluator) addStuck(alarms raised, o *Outlook) {
 	notices := 0
 	for _, link := range o.links {
 		g := o.speakers[link]
@@ -48,7 +48,7 @@ func (fi *Evaluator) addStuck(alarms raised, o *Outlook) {
 			alarms.add(a)
 		}
 	}
-	if devices, outage := waiting.Scattered(o.victims, fi.boundAddresses); outage {
+	if devices, outage := waiting.Scattered(o.victims, ev.boundAddresses); outage {
 		alarms.add(offersLost.of("many links", &Alarm{
 			Subject: "links with few devices", Outcome: outcome.Offered.String(), DeviceCount: counted(devices),
 			Text: "their clients get no address: they are answered, but keep asking",
@@ -56,8 +56,8 @@ func (fi *Evaluator) addStuck(alarms raised, o *Outlook) {
 	}
 }
 
-func (fi *Evaluator) boundAddresses() (all uint64) {
-	fi.Cluster.Read(func(v storage.View) {
+func (ev *Evaluator) boundAddresses() (all uint64) {
+	ev.Cluster.Read(func(v storage.View) {
 		four, six := BoundAddresses(v)
 		all = four + six
 	})

@@ -40,15 +40,15 @@ type unservedReport struct {
 }
 
 // UnservedReports describes the clients that get no address from this node.
-func (fi *Evaluator) UnservedReports() (out []unservedReport) {
-	all := fi.UnservedClients()
-	victims := waiting.ByCause(fi.victimsIn(nil))
+func (ev *Evaluator) UnservedReports() (out []unservedReport) {
+	all := ev.UnservedClients()
+	victims := waiting.ByCause(ev.victimsIn(nil))
 	for i := range all {
 		r := unservedReport{UnservedClients: &all[i]}
 		if r.Outcome != outcome.OtherServer {
 			r.severity = severityFor(victims[waiting.Cause(r.UnservedCause)])
 		}
-		fi.Cluster.Read(r.describe)
+		ev.Cluster.Read(r.describe)
 		if r.reason != "" {
 			out = append(out, r)
 		}
@@ -331,8 +331,8 @@ func recoveryAlarm(devices int) *Alarm {
 
 // addUnserved adds the alarms about clients that get no address. An alarm about full pools has the same
 // subject as the alarm that every node derives from the state, and replaces that alarm.
-func (fi *Evaluator) addUnserved(alarms raised, reports []unservedReport) {
-	shortages, described, closedOut := sync.OnceValue(fi.shortages), UnservedClientsOf(reports), 0
+func (ev *Evaluator) addUnserved(alarms raised, reports []unservedReport) {
+	shortages, described, closedOut := sync.OnceValue(ev.shortages), UnservedClientsOf(reports), 0
 	for i := range reports {
 		r, at := &reports[i], -1
 		if r.Outcome == outcome.Exhausted && r.Shortage.Open > 0 {
@@ -411,8 +411,8 @@ const (
 )
 
 // victimsIn combines the waiting devices of this node with those in the reports of other nodes.
-func (fi *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) []waiting.Device {
-	devices := fi.WaitingDevices()
+func (ev *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) []waiting.Device {
+	devices := ev.WaitingDevices()
 	for _, r := range reports {
 		if r != nil {
 			devices = slices.Concat(devices, r.Waiting)
@@ -422,23 +422,23 @@ func (fi *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) []waiting
 }
 
 // AskVictims asks all running nodes for their waiting devices.
-func (fi *Evaluator) AskVictims(ctx context.Context) []waiting.Device {
-	st := fi.Cluster.Status()
-	return fi.victimsIn(fi.AskNode.All(ctx, &st))
+func (ev *Evaluator) AskVictims(ctx context.Context) []waiting.Device {
+	st := ev.Cluster.Status()
+	return ev.victimsIn(ev.AskNode.All(ctx, &st))
 }
 
 // CountVictims returns the number of devices without an address, given the reports of the other nodes.
-func (fi *Evaluator) CountVictims(reports map[storage.NodeID]*NodeReport) int {
-	return len(waiting.Distinct(fi.victimsIn(reports)))
+func (ev *Evaluator) CountVictims(reports map[storage.NodeID]*NodeReport) int {
+	return len(waiting.Distinct(ev.victimsIn(reports)))
 }
 
 // victimsByCause groups the waiting devices of this node, and those that other nodes have last reported.
-func (fi *Evaluator) victimsByCause() map[waiting.Cause]waiting.Group {
+func (ev *Evaluator) victimsByCause() map[waiting.Cause]waiting.Group {
 	var reports map[storage.NodeID]*NodeReport
-	if last := fi.alarms.reports.Load(); last != nil {
+	if last := ev.alarms.reports.Load(); last != nil {
 		reports = *last
 	}
-	return waiting.ByCause(fi.victimsIn(reports))
+	return waiting.ByCause(ev.victimsIn(reports))
 }
 
 // severityFor returns the severity that the waiting devices of a cause deserve.

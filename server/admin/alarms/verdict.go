@@ -53,7 +53,7 @@ func confirmation(at time.Time) string {
 // MarginWith completes the description of the quorum with the failures that clients would notice.
 func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
 	margin := quorumMargin(*st)
-	if st.LossesBearable < 1 && !st.Arbiter.Ready || st.Leader == "" {
+	if st.FailureTolerance < 1 && !st.Arbiter.Ready || st.Leader == "" {
 		return margin
 	}
 	var noticed []string
@@ -78,7 +78,7 @@ func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
 
 // quorumMargin says in words how many more voters can fail.
 func quorumMargin(st membership.Status) string {
-	switch n := st.LossesBearable; {
+	switch n := st.FailureTolerance; {
 	case hasLost(&st):
 		return "quorum lost: " + describeWinner(&st.Arbiter) + ", and this node gives no address from a pool " +
 			"to new clients"

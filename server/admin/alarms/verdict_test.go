@@ -26,7 +26,7 @@ func TestMarginWith(t *testing.T) {
 		"can lose 1 more node": {Node: "n2", UnprovenSubnets: []string{"voice"}},
 		"can lose 1 more node, but clients would notice the loss of n2": {Node: "n2", Subnets: []string{"voice"}},
 	} {
-		if got := MarginWith(&membership.Status{Leader: "n1", LossesBearable: 1}, []*adminv1.Loss{loss}); got != want {
+		if got := MarginWith(&membership.Status{Leader: "n1", FailureTolerance: 1}, []*adminv1.Loss{loss}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -21,7 +21,7 @@ func TestExplain_Description(t *testing.T) {
 	service := admintest.ExplainClient(t, c, c.Explainer())
 	arch := uint32(7)
 	resp, err := service.Explain(admintest.Deadline(t), &adminv1.ExplainRequest{
-		Message: "request", Hardware: "02:67:00:00:00:05", ClientId: "0102", Asked: "10.68.0.11", ServerId: "10.67.0.2",
+		Message: "request", Hardware: "02:67:00:00:00:05", ClientId: "0102", RequestedAddress: "10.68.0.11", ServerId: "10.67.0.2",
 		CircuitId: "text:ge-0", RemoteId: "0a:0b", RelayId: "text:r", VendorClass: "PXEClient", UserClass: "iPXE",
 		Architecture: &arch, Requested: []string{"1", "routers", "66"}, Broadcast: true, Relay: "10.68.0.1",
 		Options: []*adminv1.ExplainOption{

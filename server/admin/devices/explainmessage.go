@@ -74,7 +74,7 @@ func (d *messageBuilder) message(ciaddr netip.Addr) ([]byte, error) {
 		field, text string
 		code        uint8
 	}{
-		{"requested_address", cmp.Or(req.GetRequestedAddress(), req.GetAsked()), opt4.RequestedAddress},
+		{"requested_address", req.GetRequestedAddress(), opt4.RequestedAddress},
 		{"server_id", req.GetServerId(), opt4.ServerID},
 	} {
 		addr, err := d.optionalAddr(a.field, a.text)

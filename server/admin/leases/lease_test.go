@@ -307,7 +307,7 @@ func TestReads_WithoutQuorum(t *testing.T) {
 		t.Errorf("stale: got %v, %v, want all four leases", resp, err)
 	}
 	st, err := adminv1.NewClusterServiceClient(conn).GetStatus(admintest.Deadline(t), &adminv1.GetStatusRequest{})
-	if err != nil || st.GetHasQuorum() || st.GetLossesBearable() != -1 {
+	if err != nil || st.GetHasQuorum() || st.GetFailureTolerance() != -1 {
 		t.Errorf("status: got %v, %v, want one without quorum", st, err)
 	}
 }

@@ -64,19 +64,19 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 ) (*adminv1.GetStatusResponse, error) {
 	st := s.Cluster.Status()
 	resp := &adminv1.GetStatusResponse{
-		ClusterId:      st.ClusterID,
-		NodeId:         string(st.Self),
-		LeaderId:       string(st.Leader),
-		Term:           st.Term,
-		CommitIndex:    st.CommitIndex,
-		AppliedIndex:   st.AppliedIndex,
-		Digest:         hex.EncodeToString(st.Digest[:]),
-		Level:          st.Level,
-		BucketEpoch:    st.BucketEpoch,
-		Revision:       st.Revision,
-		HasQuorum:      st.LossesBearable >= 0 && st.Leader != "",
-		LossesBearable: int32(st.LossesBearable), FailureTolerance: int32(st.LossesBearable),
-		CanTakeOver: alarms.CanTakeOver(&st), TakeOverDoubt: st.Doubt, TakeOverObstacle: st.Obstacle,
+		ClusterId:        st.ClusterID,
+		NodeId:           string(st.Self),
+		LeaderId:         string(st.Leader),
+		Term:             st.Term,
+		CommitIndex:      st.CommitIndex,
+		AppliedIndex:     st.AppliedIndex,
+		Digest:           hex.EncodeToString(st.Digest[:]),
+		Level:            st.Level,
+		BucketEpoch:      st.BucketEpoch,
+		Revision:         st.Revision,
+		HasQuorum:        st.FailureTolerance >= 0 && st.Leader != "",
+		FailureTolerance: int32(st.FailureTolerance),
+		CanTakeOver:      alarms.CanTakeOver(&st), TakeOverDoubt: st.Doubt, TakeOverObstacle: st.Obstacle,
 		OldNodes:     s.oldNodes(),
 		ClusterClock: int64(st.Clock), ServedAlone: uint32(st.ServedWithoutQuorum),
 		LevelOutlook: levelSupportOf(st).outlook(st.Level),
@@ -112,7 +112,6 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	resp.AddressLossTime, resp.AddressLoss = s.addressLoss(&st)
 	if resp.GetCanTakeOver() {
 		resp.RebuildCommands = []string{checks.TakeOverCommand}
-		resp.WayBack = resp.RebuildCommands
 	}
 	for _, n := range resp.Nodes {
 		if n.GetId() == resp.GetNodeId() {

@@ -46,7 +46,7 @@ type youngCluster struct{ *admintest.Cluster }
 
 func (c youngCluster) Status() membership.Status {
 	st := c.Cluster.Status()
-	st.LossesBearable, st.Members[2].Voter = 0, false
+	st.FailureTolerance, st.Members[2].Voter = 0, false
 	return st
 }
 
@@ -63,7 +63,7 @@ type justJoined struct{ *admintest.Cluster }
 
 func (c justJoined) Status() membership.Status {
 	st := c.Cluster.Status()
-	st.LossesBearable, st.AppliedIndex = -1, 0
+	st.FailureTolerance, st.AppliedIndex = -1, 0
 	return st
 }
 
@@ -80,7 +80,7 @@ type restartedAlone struct{ *admintest.Cluster }
 
 func (c restartedAlone) Status() membership.Status {
 	st := c.Cluster.Status()
-	st.LossesBearable, st.Unapplied = -1, 7
+	st.FailureTolerance, st.Unapplied = -1, 7
 	return st
 }
 

@@ -26,7 +26,7 @@ type expiryCache struct {
 // addressLoss returns the time from which clients can lose their addresses while this node has no quorum, or
 // nil, and the explanation (see the package comment).
 func (s *Service) addressLoss(st *membership.Status) (*timestamppb.Timestamp, string) {
-	if st.LossesBearable >= 0 {
+	if st.FailureTolerance >= 0 {
 		return nil, ""
 	}
 	if s.Explainer.Trouble() != "" {

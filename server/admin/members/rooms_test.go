@@ -19,7 +19,7 @@ type inRooms struct {
 
 func (c inRooms) Status() membership.Status {
 	st := c.Cluster.Status()
-	st.Members, st.LossesBearable = nil, (len(c.rooms)-1)/2
+	st.Members, st.FailureTolerance = nil, (len(c.rooms)-1)/2
 	for i, room := range c.rooms {
 		name := fmt.Sprint("n", i+1)
 		n := storage.Node{ID: storage.NodeID(name), Name: name, Room: room, Witness: room == "cloud"}

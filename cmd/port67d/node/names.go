@@ -6,60 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"port67/cluster/journal"
-	"port67/server"
-	"port67/server/dhcp"
 	"port67/server/dns/dnsserver"
 	"port67/server/dns/zones"
 	"port67/storage"
 	"port67/storage/config"
 )
-
-// leasequeryServer is the server as bulk leasequery sees it. A node that must not serve clients must not
-// answer queries about them either.
-type leasequeryServer struct {
-	*server.Server
-	agreement clusterAdapter
-}
-
-// AnswersLeaseQueries reports whether this node is serving and answers leasequeries at all.
-func (a leasequeryServer) AnswersLeaseQueries() bool {
-	return a.agreement.Serving() && a.Server.AnswersLeaseQueries()
-}
-
-// explainer is the server and its interfaces as the admin API sees them.
-type explainer struct {
-	*server.Server
-	listener  ClientListener
-	agreement clusterAdapter
-	uplinks   func() map[string][]netip.Addr
-}
-
-// Uplinks returns the interfaces through which relay agents reach this node, each with its addresses there.
-func (e explainer) Uplinks() map[string][]netip.Addr { return e.uplinks() }
-
-// Served returns the ingress of each served interface.
-func (e explainer) Served() []dhcp.Ingress { return e.listener.Served() }
-
-// Trouble returns the reason why this node answers no clients, or "" if it is serving.
-func (e explainer) Trouble() string {
-	if _, witness := e.listener.(noClients); witness {
-		return "it is a witness"
-	}
-	if e.agreement.Serving() {
-		return ""
-	}
-	if why := e.agreement.trouble(); why != "" {
-		return why
-	}
-	return "it has no contact with the cluster"
-}
-
-// changeFeed provides the cluster's feed of lease changes to active leasequery.
-type changeFeed struct {
-	*journal.Feed
-	clusterAdapter
-}
 
 // namesPerSecond limits the average rate of names in zone transfers, so that a large zone that changes all
 // the time is not transferred continuously.

@@ -257,7 +257,7 @@ func TestTakeOver_BesideANodeThatHasLostData(t *testing.T) {
 	setBack()
 	all[1].back()
 	all[1].stopsBecause("rolled back")
-	eventually(t, "a lost quorum", func() bool { return all[0].Status().LossesBearable < 0 })
+	eventually(t, "a lost quorum", func() bool { return all[0].Status().FailureTolerance < 0 })
 	all[0].takesOver()
 	all[0].wantRecovery(false)
 	all[0].wantLeases(0, 1)
