@@ -38,13 +38,13 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	if from.Refusal != nil && from.Refusal() != nil {
 		return nil, from.Refusal()
 	}
+	if !slices.ContainsFunc(t.lines, func(l line) bool { return isOption(l.key) }) {
+		return nil, &importer.SyntaxError{File: name, Line: 1, Column: 1,
+			Text: "the file contains no dnsmasq settings"}
+	}
 	t.orderLines()
 	for i := range t.lines {
 		t.line(&t.lines[i])
-	}
-	if len(t.subnets) == 0 && !slices.ContainsFunc(t.lines, func(l line) bool { return isOption(l.key) }) {
-		return nil, &importer.SyntaxError{File: name, Line: 1, Column: 1,
-			Text: "the file contains no dnsmasq settings"}
 	}
 	t.prepare()
 	t.denied6 = slices.Clone(t.denied)

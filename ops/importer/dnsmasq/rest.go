@@ -98,14 +98,33 @@ var otherReasons = []reason{
 	},
 }
 
-// reasonOf returns the report entry for a setting.
-func reasonOf(key string) (reason, importer.Concern) {
+// listedReason is a reason, and the concern of the list that has it.
+type listedReason struct {
+	reason
+	concern importer.Concern
+}
+
+// reasonsBySetting holds the first reason that names each setting.
+var reasonsBySetting = indexReasons()
+
+func indexReasons() map[string]listedReason {
+	index := make(map[string]listedReason)
 	for concern, list := range [][]reason{importer.ForClients: reasons, importer.ForOthers: otherReasons} {
 		for _, r := range list {
-			if key != "" && strings.Contains(" "+r.settings+" ", " "+key+" ") {
-				return r, importer.Concern(concern)
+			for setting := range strings.FieldsSeq(r.settings) {
+				if _, listed := index[setting]; !listed {
+					index[setting] = listedReason{r, importer.Concern(concern)}
+				}
 			}
 		}
+	}
+	return index
+}
+
+// reasonOf returns the report entry for a setting.
+func reasonOf(key string) (reason, importer.Concern) {
+	if r, listed := reasonsBySetting[key]; listed {
+		return r.reason, r.concern
 	}
 	return reason{
 		verdict: importer.Omitted, why: unknown, todo: "look it up in dnsmasq(8), and check whether you need it",
