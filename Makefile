@@ -69,8 +69,9 @@ export CGO_ENABLED = 0
 help:
 	@sed -n 's/^# make /make /p' Makefile
 
+# With fewer garbage collections, the compiler needs a third more memory, and much less time.
 build:
-	$(GO) build -v -o bin/ ./cmd/...
+	GOGC=400 $(GO) build -v -o bin/ ./cmd/...
 	bin/dhcpctl man build/man/man1
 	bin/port67d man build/man/man8
 

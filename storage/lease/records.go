@@ -68,6 +68,9 @@ func (r *records) freeze() records {
 	return frozen
 }
 
+// len is not inlined, because the callers of Table.Len would then name a block (see roots.go).
+//
+//go:noinline
 func (r *records) len() int { return int(blocksOf(r).count(known)) + tree.Of(r.six).Len() }
 
 // get returns the record of a, empty if it has none.
