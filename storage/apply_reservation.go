@@ -368,14 +368,14 @@ func clipped(ranges []lease.Range, p netip.Prefix) (out []lease.Range) {
 
 // describeRecord returns a readable description of a record.
 func describeRecord(r *reservation.Record) string {
-	words := fmt.Sprintf("reservation %d", r.Number)
+	text := fmt.Sprintf("reservation %d", r.Number)
 	if r.Address.IsValid() {
-		words += " of " + r.Address.String()
+		text += " of " + r.Address.String()
 	}
 	if r.Name != "" {
-		words += fmt.Sprintf(", %q", r.Name)
+		text += fmt.Sprintf(", %q", r.Name)
 	}
-	return words
+	return text
 }
 
 // Reservations returns the reservations outside the configuration, by number. The caller must not modify

@@ -39,16 +39,16 @@ func RestoreWait(read func(func(View))) string {
 	const start = "a restore would close the pools to new clients"
 	shortest := DescribeWait(f.clock, earliest)
 	longest := DescribeWait(f.clock, latest)
-	words := fmt.Sprintf("%s %s, because %s", start, longest, f.cause(last))
+	text := fmt.Sprintf("%s %s, because %s", start, longest, f.cause(last))
 	if shortest != longest {
-		words = fmt.Sprintf("%s %s or longer. The pool %v would stay closed longest, %s, because %s", start,
+		text = fmt.Sprintf("%s %s or longer. The pool %v would stay closed longest, %s, because %s", start,
 			shortest, last.Range, longest, f.cause(last))
 	}
 	if slices.ContainsFunc(pools, f.allowsLongerLease) {
-		words += ". Only a probe protects a client that requests a longer lease after the last backup; a single " +
+		text += ". Only a probe protects a client that requests a longer lease after the last backup; a single " +
 			"lease time, as in lease: 1h, rules that out"
 	}
-	return words
+	return text
 }
 
 // allowsLongerLease reports whether a client of p can request a lease that outlasts the wait of p.
@@ -106,36 +106,36 @@ func (f *restoreForecast) cause(p *config.CompiledPool) string {
 	usual := f.grantsUnder(c).longest(highest)
 	until := ViewOf(f.State).ClosedUntil(p)
 	running, blamed := f.leaseBehind(p, until)
-	var words string
+	var text string
 	switch {
 	case f.out(c, 0) == lease.Never:
 		return "booking.grace or booking.pause has no end"
 	case f.out(c, highest.Usual) == until:
-		words = DescribeLeaseTime(c, p, highest.Usual)
+		text = DescribeLeaseTime(c, p, highest.Usual)
 	case highest.BOOTP != 0 && f.out(c, highest.BOOTP) == until:
-		words = DescribeBOOTP(c, p, highest.BOOTP)
+		text = DescribeBOOTP(c, p, highest.BOOTP)
 	case blamed:
-		words = fmt.Sprintf("the lease time of %v is %s", running.addr, config.FormatSeconds(running.told))
+		text = fmt.Sprintf("the lease time of %v is %s", running.addr, config.FormatSeconds(running.told))
 		if running.addr.Is4() && running.told <= highest.Asked {
-			words += " (a client can request up to lease.max)"
+			text += " (a client can request up to lease.max)"
 		}
 	case f.out(c, usual) == until:
 		key := "lease.min"
 		if highest.KeepsExpiry {
 			key = "keep-expiry"
 		}
-		words = fmt.Sprintf("the lease time can be %s (through %s, below feature level %d)",
+		text = fmt.Sprintf("the lease time can be %s (through %s, below feature level %d)",
 			config.FormatSeconds(usual), key, feature.Ceilings)
 	default:
 		return "an earlier recovery has not ended"
 	}
 	if until == lease.Never {
-		return words
+		return text
 	}
 	factor := max(uint64(c.Booking.FactorPercent), factorOne)
 	times := strings.TrimSuffix(fmt.Sprintf("%d.%02d", factor/100, factor%100), ".00")
 	return fmt.Sprintf("%s. The wait is that time multiplied by booking.factor (%s), plus the grace period",
-		words, times)
+		text, times)
 }
 
 // leaseBehind returns the running lease that closes p until the given time. It can belong to a prefix pool

@@ -26,11 +26,11 @@ func DescribeWait(now, end lease.Instant) string {
 // request.
 func DescribeLeaseTime(c *config.Compiled, p *config.CompiledPool, span lease.Seconds) string {
 	origin := originOf(c, p, func(s *config.Settings) bool { return is(s.Lease.Default, span) })
-	words := fmt.Sprintf("the lease time is %s (%s)", config.FormatSeconds(span), origin)
+	text := fmt.Sprintf("the lease time is %s (%s)", config.FormatSeconds(span), origin)
 	if p.Effective.LeaseDefault < span && p.Subnet.Effective.LeaseDefault == span {
-		words += " for any address that gets reserved"
+		text += " for any address that gets reserved"
 	}
-	return words
+	return text
 }
 
 // DescribeBOOTP names the settings that give BOOTP clients of p that lease.
@@ -103,9 +103,9 @@ func originOf(c *config.Compiled, p *config.CompiledPool, sets func(*config.Sett
 }
 
 func describeReservation(r *config.Reservation) string {
-	words := r.Names()[0] // Every reservation names a client.
+	text := r.Names()[0] // Every reservation names a client.
 	if r.Address.IsValid() {
-		words += " at " + r.Address.String()
+		text += " at " + r.Address.String()
 	}
-	return words
+	return text
 }

@@ -105,11 +105,11 @@ func revisionChanges(r *adminv1.Revision, wide bool) string {
 	if !wide {
 		named = named[:min(len(named), 2)]
 	}
-	words := strings.Join(named, "; ")
+	text := strings.Join(named, "; ")
 	if rest := int(r.GetChangeCount()) - len(named); rest > 0 {
-		words += fmt.Sprintf("; %d more", rest)
+		text += fmt.Sprintf("; %d more", rest)
 	}
-	return output.OrNone(words)
+	return output.OrNone(text)
 }
 
 func auditShow(inv *invocation.Invocation) *cobra.Command {

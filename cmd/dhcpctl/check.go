@@ -363,8 +363,8 @@ func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 	} else {
 		out.text = checks.Summary(st)
 	}
-	if words := checks.DescribeTakeOver(st, time.Now()); words != "" {
-		out.text += "; " + words
+	if text := checks.DescribeTakeOver(st, time.Now()); text != "" {
+		out.text += "; " + text
 	}
 	if more > 0 && out.level == levelOK {
 		out.text += fmt.Sprintf(" (notices and muted alarms: %d)", more)

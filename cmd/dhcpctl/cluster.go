@@ -134,8 +134,8 @@ func statusForPeople(inv *invocation.Invocation, st *adminv1.GetStatusResponse, 
 	if err := nodeTable(inv, st.GetNodes(), wide); err != nil {
 		return err
 	}
-	if words := checks.WayBack(st); words != "" {
-		fmt.Fprintln(inv.Err, "\nThe quorum is lost: "+words)
+	if text := checks.WayBack(st); text != "" {
+		fmt.Fprintln(inv.Err, "\nThe quorum is lost: "+text)
 	}
 	return nil
 }

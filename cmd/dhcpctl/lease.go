@@ -490,14 +490,14 @@ running.`,
 // describeCleared says which addresses were cleared, and when they are free. argument selects them in a
 // command.
 func describeCleared(resp *adminv1.ClearDeclinedResponse, argument string) string {
-	words := "no address is declined"
+	text := "no address is declined"
 	if cleared := resp.GetAddresses(); resp.GetBooked() == 0 && len(cleared) > 0 {
 		return "back in service: " + output.Join(cleared)
 	} else if len(cleared) > 0 {
-		words = "quarantine ended: " + output.Join(cleared)
+		text = "quarantine ended: " + output.Join(cleared)
 	}
 	if resp.GetBooked() == 0 {
-		return words
+		return text
 	}
 	first, last := resp.GetFirstFreeTime(), resp.GetLastFreeTime()
 	when := "free for other clients between " + output.Clock(first) + " and " + output.Clock(last)
@@ -507,6 +507,6 @@ func describeCleared(resp *adminv1.ClearDeclinedResponse, argument string) strin
 		when = "free for other clients at " + output.Clock(last)
 	}
 	return fmt.Sprintf("%s\nstill booked for the clients that declined: %d, %s\n"+
-		"if no device uses them, free them now: dhcpctl lease clear-declined %s --force", words,
+		"if no device uses them, free them now: dhcpctl lease clear-declined %s --force", text,
 		resp.GetBooked(), when, argument)
 }

@@ -79,11 +79,11 @@ code is 1 if the receiver does not accept the event.`,
 			if err != nil {
 				return err
 			}
-			said := "accepts events"
+			text := "accepts events"
 			if resp.GetTrouble() != "" {
-				said = "does not accept events: " + resp.GetTrouble()
+				text = "does not accept events: " + resp.GetTrouble()
 			}
-			if err := inv.Report(resp, "receiver %s %s", args[0], said); err != nil || resp.GetTrouble() == "" {
+			if err := inv.Report(resp, "receiver %s %s", args[0], text); err != nil || resp.GetTrouble() == "" {
 				return err
 			}
 			return invocation.Exit(invocation.ExitRefused)

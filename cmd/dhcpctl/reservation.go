@@ -80,11 +80,11 @@ func reservationFlags(flags *pflag.FlagSet, r *adminv1.Reservation) {
 // optionFlag adds --option, which writes to r.
 func optionFlag(flags *pflag.FlagSet, r *adminv1.Reservation) {
 	flags.Func("option", "DHCP option as `NAME=VALUE`, such as ntp-servers=10.67.0.1,10.67.0.2; may be repeated",
-		func(words string) error {
-			name, value, ok := strings.Cut(words, "=")
+		func(text string) error {
+			name, value, ok := strings.Cut(text, "=")
 			if ok {
 				r.Options = append(r.Options, &adminv1.Option{Name: name, Value: value})
-			} else if words != "" {
+			} else if text != "" {
 				return errors.New("the value is missing: use the form NAME=VALUE")
 			}
 			return nil
@@ -311,17 +311,17 @@ func addReservation(inv *invocation.Invocation, c *cobra.Command, e *configchang
 		return err
 	}
 	warn(inv, resp.GetWarnings())
-	words := e.DescribeRevision(c, resp.GetReservation(), resp.GetRevision())
+	text := e.DescribeRevision(c, resp.GetReservation(), resp.GetRevision())
 	if e.Comment != "" && resp.GetRevision() != 0 { // A comment creates a revision for a record, too.
-		words = fmt.Sprintf(", revision %d", resp.GetRevision())
+		text = fmt.Sprintf(", revision %d", resp.GetRevision())
 	}
 	if why := resp.GetFileReason(); inv.DryRun && why != "" {
-		words += "\nThe reservation goes into the configuration file, because " + why + "."
+		text += "\nThe reservation goes into the configuration file, because " + why + "."
 	} else if inv.DryRun && resp.GetReservation().GetNumber() != 0 {
-		words += "\nThe reservation is stored outside the configuration file, because nothing requires the file."
+		text += "\nThe reservation is stored outside the configuration file, because nothing requires the file."
 	}
-	words += describeFreed(resp.GetFreed(), !inv.DryRun)
-	err = inv.Report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), words)
+	text += describeFreed(resp.GetFreed(), !inv.DryRun)
+	err = inv.Report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), text)
 	if err != nil {
 		return err
 	}
@@ -436,14 +436,14 @@ func reportUpdate(inv *invocation.Invocation, c *cobra.Command, e *configchange.
 		warn(inv, []string{rarpWarning})
 	}
 	remindOfFile(inv, r)
-	words := e.DescribeRevision(c, r, resp.GetRevision())
+	text := e.DescribeRevision(c, r, resp.GetRevision())
 	if twin := resp.GetOtherFamily(); twin != nil && c.Flags().Changed("hardware") {
-		words += "\nreservation " + reservationName(twin) + " updated"
+		text += "\nreservation " + reservationName(twin) + " updated"
 		if r.GetNumber() != 0 {
 			remindOfFile(inv, twin)
 		}
 	}
-	return inv.Report(resp, "reservation %s updated%s%s", reservationName(r), words, freed)
+	return inv.Report(resp, "reservation %s updated%s%s", reservationName(r), text, freed)
 }
 
 // reservationDelete returns the command that deletes a reservation.

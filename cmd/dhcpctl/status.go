@@ -97,8 +97,8 @@ func printStatus(inv *invocation.Invocation, c *cobra.Command, st *adminv1.GetSt
 			return err
 		}
 	}
-	if words := checks.WayBack(st); words != "" {
-		fmt.Fprintln(inv.Out, "\nThe quorum is lost: "+words)
+	if text := checks.WayBack(st); text != "" {
+		fmt.Fprintln(inv.Out, "\nThe quorum is lost: "+text)
 	}
 	_, err := fmt.Fprintln(inv.Err, "\nEarlier problems: dhcpctl alarm history")
 	return err
@@ -106,12 +106,12 @@ func printStatus(inv *invocation.Invocation, c *cobra.Command, st *adminv1.GetSt
 
 // addAddressLoss adds the time at which the first client can lose its address, if the quorum is lost.
 func addAddressLoss(p *output.Pairs, st *adminv1.GetStatusResponse) {
-	words := st.GetAddressLoss()
+	text := st.GetAddressLoss()
 	if at := st.GetAddressLossTime(); at != nil {
-		words = "from about " + output.Clock(at) + "; " + words
+		text = "from about " + output.Clock(at) + "; " + text
 	}
-	if words != "" {
-		p.Add("clients", "first loss of an address: "+words)
+	if text != "" {
+		p.Add("clients", "first loss of an address: "+text)
 	}
 }
 

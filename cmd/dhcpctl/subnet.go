@@ -380,11 +380,11 @@ func switches(p *output.Pairs, set *adminv1.EffectiveSettings) {
 	p.Add("nul-terminate", yesNo(set.GetNulTerminate()))
 	p.Add("add-default-to-121", yesNo(set.GetAddDefaultTo_121()))
 	b := set.GetBootp()
-	words := "reserved addresses only"
+	text := "reserved addresses only"
 	if b.GetDynamic() {
-		words = "addresses from pools, for " + output.SpanOrInfinite(b.GetLease())
+		text = "addresses from pools, for " + output.SpanOrInfinite(b.GetLease())
 	}
-	p.Add("BOOTP", words)
+	p.Add("BOOTP", text)
 	p.Add("BOOTP files", output.Join(b.GetFiles()))
 	p.Add("BOOTP strict-files", yesNo(b.GetStrictFiles()))
 	p.Add("BOOTP always-options", yesNo(b.GetAlwaysOptions()))

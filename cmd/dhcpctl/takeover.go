@@ -42,8 +42,8 @@ func addLosses(p *output.Pairs, st *adminv1.GetStatusResponse) {
 
 // addTakeOver adds the last automatic take-over, if there was one.
 func addTakeOver(p *output.Pairs, st *adminv1.GetStatusResponse) {
-	if words := checks.DescribeTakeOver(st, time.Now()); words != "" {
-		p.Add("take-over", words)
+	if text := checks.DescribeTakeOver(st, time.Now()); text != "" {
+		p.Add("take-over", text)
 	}
 }
 

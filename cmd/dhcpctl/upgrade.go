@@ -199,7 +199,7 @@ func awaitSteady(inv *invocation.Invocation, ctx context.Context, c *cobra.Comma
 	defer tick.Stop()
 	var since time.Time
 	var term uint64
-	said, vetoed := "", false
+	text, vetoed := "", false
 	for {
 		st, obstacles, err := findObstacles(inv, c, &s)
 		switch code := status.Code(err); {
@@ -227,9 +227,9 @@ func awaitSteady(inv *invocation.Invocation, ctx context.Context, c *cobra.Comma
 		if why == "" {
 			why = "the cluster is healthy, but has not yet been stable for " + humanize.Duration(s.steady)
 		}
-		if why != said {
+		if why != text {
 			fmt.Fprintln(inv.Err, "waiting:", why)
-			said = why
+			text = why
 		}
 		select {
 		case <-ctx.Done():

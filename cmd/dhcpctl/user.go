@@ -270,11 +270,11 @@ func readPasswordOnce(inv *invocation.Invocation, c *cobra.Command, file, questi
 		if err != nil {
 			return "", err
 		}
-		words, err := textfile.Decode(b)
+		text, err := textfile.Decode(b)
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", file, err)
 		}
-		line, _, _ := strings.Cut(words, "\n")
+		line, _, _ := strings.Cut(text, "\n")
 		return line, nil
 	}
 	if !inv.Interactive {

@@ -18,14 +18,14 @@ var Separators = [...]rune{',', ';', '\t', '|'}
 
 // Named returns the separator that the first line declares, as in Excel's sep=;, and the text after that
 // line, which spreadsheets hide. The separator is 0 if none is declared.
-func Named(words string) (separator rune, rest string) {
-	line, rest, _ := strings.Cut(words, "\n")
+func Named(text string) (separator rune, rest string) {
+	line, rest, _ := strings.Cut(text, "\n")
 	line = strings.Trim(line, "\" ")
 	name, ok := strings.CutPrefix(strings.ToLower(line[:min(len(line), 16)]), "sep=")
 	if r, size := utf8.DecodeRuneInString(name); ok && size > 0 {
 		return r, rest
 	}
-	return 0, words
+	return 0, text
 }
 
 // Letter returns the spreadsheet name of a zero-based column: A, B … Z, AA.

@@ -66,20 +66,20 @@ func (s *Scanner) words() {
 }
 
 // cell reads the next cell, and reports whether another cell follows in the same row.
-func (s *Scanner) cell() (words string, more bool) {
+func (s *Scanner) cell() (text string, more bool) {
 	begin := strings.TrimLeft(s.Rest, " ")
 	if strings.HasPrefix(begin, `"`) {
-		if words, rest, ok := s.quoted(begin[1:]); ok {
+		if text, rest, ok := s.quoted(begin[1:]); ok {
 			s.Rest = rest
-			return textfile.Trim(words), s.next()
+			return textfile.Trim(text), s.next()
 		}
 	}
 	end := strings.IndexFunc(s.Rest, func(r rune) bool { return r == '\n' || r == s.Separator })
 	if end < 0 {
 		end = len(s.Rest)
 	}
-	words, s.Rest = s.Rest[:end], s.Rest[end:]
-	return textfile.Trim(words), s.next()
+	text, s.Rest = s.Rest[:end], s.Rest[end:]
+	return textfile.Trim(text), s.next()
 }
 
 // next consumes the separator or the line end after a cell.
@@ -92,20 +92,20 @@ func (s *Scanner) next() (more bool) {
 // quoted returns a cell up to its closing quote, and the remaining text. Two quotes in a row represent one.
 // If the closing quote is not at the end of the cell, as in "A" wing, the cell is treated as unquoted and ok
 // is false. Without this rule, all rows up to the next quote would be lost.
-func (s *Scanner) quoted(words string) (cell, rest string, ok bool) {
+func (s *Scanner) quoted(text string) (cell, rest string, ok bool) {
 	end := 0
 	for ; ; end += 2 {
-		i := strings.IndexByte(words[end:], '"')
+		i := strings.IndexByte(text[end:], '"')
 		if i < 0 {
 			return "", "", false
 		}
-		if end += i; !strings.HasPrefix(words[end+1:], `"`) {
+		if end += i; !strings.HasPrefix(text[end+1:], `"`) {
 			break
 		}
 	}
-	rest = strings.TrimLeft(words[end+1:], " ")
+	rest = strings.TrimLeft(text[end+1:], " ")
 	if r, size := utf8.DecodeRuneInString(rest); size > 0 && r != s.Separator && r != '\n' {
 		return "", "", false
 	}
-	return strings.ReplaceAll(words[:end], `""`, `"`), rest, true
+	return strings.ReplaceAll(text[:end], `""`, `"`), rest, true
 }

@@ -19,19 +19,19 @@ var guarded = regexp.MustCompile(`(^|[;\t\n])'([ "']*[=+\-@])`)
 
 // Cell returns a text as it is after being written to a table and read back: without surrounding white space,
 // and with Unix line ends.
-func Cell(words string) string {
-	words = strings.ReplaceAll(words, "\r\n", "\n")
-	return textfile.Trim(strings.ReplaceAll(words, "\r", "\n"))
+func Cell(text string) string {
+	text = strings.ReplaceAll(text, "\r\n", "\n")
+	return textfile.Trim(strings.ReplaceAll(text, "\r", "\n"))
 }
 
 // Guard escapes a cell so that no spreadsheet treats it as a formula, because clients choose some of the
 // values in tables. Unguard reverses it.
-func Guard(words string) string {
-	words = Cell(words)
-	if isPlain(words) {
-		return words
+func Guard(text string) string {
+	text = Cell(text)
+	if isPlain(text) {
+		return text
 	}
-	return formula.ReplaceAllString(words, "$1'$2")
+	return formula.ReplaceAllString(text, "$1'$2")
 }
 
 // Unguard removes the apostrophes that Guard has added.

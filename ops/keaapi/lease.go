@@ -217,8 +217,8 @@ func (s *server) first(ctx context.Context, q *query, limit int, places []netip.
 
 // firstAddress returns the address of a lease, or the first one of its prefix.
 func firstAddress(l *adminv1.Lease) netip.Addr {
-	words, _, _ := strings.Cut(l.GetAddress(), "/")
-	a, _ := netip.ParseAddr(words) // The API returns only valid addresses.
+	text, _, _ := strings.Cut(l.GetAddress(), "/")
+	a, _ := netip.ParseAddr(text) // The API returns only valid addresses.
 	return a
 }
 

@@ -38,15 +38,15 @@ func newLogins(access adminv1.AccessServiceClient) *logins {
 // as the password, with any user name. Every request is checked with the admin API, so that a disabled
 // account or a changed password takes effect at once.
 func (l *logins) enter(r *http.Request) (context.Context, error) {
-	said := r.Header.Get("Authorization")
+	text := r.Header.Get("Authorization")
 	name, password, basic := r.BasicAuth()
 	if basic && strings.HasPrefix(password, tokenBegins) {
-		said, basic = "Bearer "+password, false
+		text, basic = "Bearer "+password, false
 	}
 	if !basic {
-		return l.as(r.Context(), said)
+		return l.as(r.Context(), text)
 	}
-	key := sha256.Sum256([]byte(said))
+	key := sha256.Sum256([]byte(text))
 	l.mu.Lock()
 	token, known := l.tokens.Get(key)
 	l.mu.Unlock()

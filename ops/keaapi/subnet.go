@@ -16,7 +16,7 @@ import (
 )
 
 // isIPv6 reports whether an address or prefix in text form is IPv6.
-func isIPv6(words string) bool { return strings.Contains(words, ":") }
+func isIPv6(text string) bool { return strings.Contains(text, ":") }
 
 // subnetsOf returns the subnets of one IP version that the arguments admit, sorted by prefix.
 func (s *server) subnetsOf(ctx context.Context, q *query) (out []*adminv1.Subnet, err error) {

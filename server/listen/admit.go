@@ -368,9 +368,9 @@ func (l *Listener) panicked(cause any, p *packet, began time.Time) {
 // logPanic logs a panic caused by input from an interface, at most once per minute for each distinct panic
 // text.
 func (l *Listener) logPanic(over string, cause any, iface string, octets []byte) {
-	said := fmt.Sprint(cause)
-	if leftOut, due := l.panics.Due(ratelog.Cause{Trouble: over, Place: said}, time.Now()); due {
-		l.opt.Log.Error("fault in port67d: panic while processing "+over+", which was dropped", "panic", said,
+	text := fmt.Sprint(cause)
+	if leftOut, due := l.panics.Due(ratelog.Cause{Trouble: over, Place: text}, time.Now()); due {
+		l.opt.Log.Error("fault in port67d: panic while processing "+over+", which was dropped", "panic", text,
 			"interface", iface, "octets", hex.EncodeToString(octets), "stack", string(debug.Stack()),
 			"left_out", leftOut, "remedy", "report the fault and include this log line")
 	}

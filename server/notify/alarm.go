@@ -12,15 +12,15 @@ import (
 
 // AlarmEvent returns the event that reports a.
 func AlarmEvent(a *adminv1.Alarm) *adminv1.Event {
-	words := a.GetSubject() + ": " + a.GetText()
+	text := a.GetSubject() + ": " + a.GetText()
 	if a.GetOver() {
-		words = "over: " + words
+		text = "over: " + text
 	}
 	if m := a.GetMute(); m != nil {
-		words += " (muted by " + m.GetAuthor() + ": " + m.GetReason() + ")"
+		text += " (muted by " + m.GetAuthor() + ": " + m.GetReason() + ")"
 	}
 	return &adminv1.Event{
-		Kind: adminv1.EventKind_EVENT_KIND_ALARM, Time: timestamppb.Now(), Text: words, Alarm: a,
+		Kind: adminv1.EventKind_EVENT_KIND_ALARM, Time: timestamppb.Now(), Text: text, Alarm: a,
 	}
 }
 

@@ -166,8 +166,8 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 		return nil
 	}
 	t := &Trouble{Text: fmt.Sprintf("%s answers %s", host, resp.Status), After: retryAfter(resp, now)}
-	if words := strings.Join(strings.Fields(strings.ToValidUTF8(string(said), "")), " "); words != "" {
-		t.Text += ": " + humanize.Truncate(words, quotedMax)
+	if text := strings.Join(strings.Fields(strings.ToValidUTF8(string(said), "")), " "); text != "" {
+		t.Text += ": " + humanize.Truncate(text, quotedMax)
 	}
 	switch code := resp.StatusCode; {
 	case code/100 == 3:

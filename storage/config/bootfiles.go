@@ -298,8 +298,8 @@ func (p *bootPlayer) castOf(s *CompiledSubnet, pool *CompiledPool, r *CompiledRe
 			cast.unnamed = nil
 		}
 		sources := p.sources(e, asWritten, nil, six)
-		if words := fmt.Sprint(sources); sources != nil && !seen[words] {
-			cast.roles, seen[words] = append(cast.roles, bootRole{classes, e}), true
+		if text := fmt.Sprint(sources); sources != nil && !seen[text] {
+			cast.roles, seen[text] = append(cast.roles, bootRole{classes, e}), true
 		}
 	}
 	p.casts[audience] = cast

@@ -32,18 +32,18 @@ func ColumnFields() []string {
 }
 
 // ParseColumn reads [PART.]FIELD=HEADING, where FIELD can also be label:KEY.
-func ParseColumn(words string) (c Column, err error) {
-	left, heading, _ := strings.Cut(words, "=")
+func ParseColumn(text string) (c Column, err error) {
+	left, heading, _ := strings.Cut(text, "=")
 	left, c.Key, _ = strings.Cut(strings.TrimSpace(left), ":")
 	dot := strings.LastIndexByte(left, '.')
 	c.Part, c.Heading = left[:max(dot, 0)], strings.TrimSpace(heading)
 	c.Field = strings.ReplaceAll(strings.ToLower(left[dot+1:]), "-", "_")
 	switch {
-	case c.Heading == "" || len(words) > 1024 || strings.ContainsAny(words, "\r\n"):
-		return c, fmt.Errorf("%.80q names no column: write FIELD=HEADING, such as address=host_ip", words)
+	case c.Heading == "" || len(text) > 1024 || strings.ContainsAny(text, "\r\n"):
+		return c, fmt.Errorf("%.80q names no column: write FIELD=HEADING, such as address=host_ip", text)
 	case !slices.Contains(ColumnFields(), c.Field) || c.Key != "" && c.Field != LabelColumn:
 		return c, fmt.Errorf("%.80q does not begin with a field: write FIELD=HEADING with one of %s, or label:KEY",
-			words, strings.Join(ColumnFields(), ", "))
+			text, strings.Join(ColumnFields(), ", "))
 	}
 	return c, nil
 }

@@ -244,13 +244,13 @@ func (p Part) Values(text, group string) map[string]string {
 	return values
 }
 
-// IsValue reports whether words is exactly one value in quotes or brackets, on one line.
-func IsValue(words string) bool {
-	if strings.IndexAny(words, `[{"'`) != 0 || strings.ContainsAny(words, "\r\n") {
+// IsValue reports whether text is exactly one value in quotes or brackets, on one line.
+func IsValue(text string) bool {
+	if strings.IndexAny(text, `[{"'`) != 0 || strings.ContainsAny(text, "\r\n") {
 		return false
 	}
-	p, ok := (&outliner{s: words}).leaf(0)
-	return ok && p.to == len(words)
+	p, ok := (&outliner{s: text}).leaf(0)
+	return ok && p.to == len(text)
 }
 
 // Quoted formats a text as a YAML value.

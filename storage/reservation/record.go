@@ -214,4 +214,4 @@ func (r *Record) wrongWords() (string, Field) {
 
 const whyNoText = "the text is not valid UTF-8, or contains a NUL character"
 
-func isText(words string) bool { return utf8.ValidString(words) && !strings.ContainsRune(words, 0) }
+func isText(text string) bool { return utf8.ValidString(text) && !strings.ContainsRune(text, 0) }

@@ -127,8 +127,8 @@ func (inv *Invocation) showWayBack() {
 	ctx, cancel := context.WithTimeout(context.Background(), wayBackWait)
 	defer cancel()
 	st, err := adminv1.NewClusterServiceClient(inv.conn).GetStatus(ctx, &adminv1.GetStatusRequest{})
-	if words := checks.WayBack(st); err == nil && words != "" {
-		fmt.Fprintln(inv.Err, "The quorum is lost: "+words)
+	if text := checks.WayBack(st); err == nil && text != "" {
+		fmt.Fprintln(inv.Err, "The quorum is lost: "+text)
 	}
 }
 

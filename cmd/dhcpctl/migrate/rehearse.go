@@ -333,10 +333,10 @@ func playCapture(inv *invocation.Invocation, j *rehearseJob, move *rehearse.Move
 	defer line.End()
 	for n := 0; d != nil; n++ {
 		if n%5000 == 0 {
-			if words := rehearsal.Counted(n, "message", "messages"); j.size < 0 {
-				line.Text(words)
+			if text := rehearsal.Counted(n, "message", "messages"); j.size < 0 {
+				line.Text(text)
 			} else {
-				line.Bar(j.read, j.size, words)
+				line.Bar(j.read, j.size, text)
 			}
 		}
 		err := move.Add(d)

@@ -22,15 +22,15 @@ type Table struct {
 // Add appends a row.
 func (c *Table) Add(cells ...any) {
 	for i, cell := range cells {
-		if words, ok := cell.(string); ok { // The widths depend on the text as it is printed.
-			cells[i] = OneLine(words)
+		if text, ok := cell.(string); ok { // The widths depend on the text as it is printed.
+			cells[i] = OneLine(text)
 		}
 	}
 	c.Rows = append(c.Rows, cells)
 }
 
 // OneLine is like escaped, but also escapes line breaks and tabs, so that a text adds no row to a table.
-func OneLine(words string) string { return breaks.Replace(escaped(words)) }
+func OneLine(text string) string { return breaks.Replace(escaped(text)) }
 
 // breaks never changes.
 var breaks = strings.NewReplacer("\n", `\u000a`, "\t", `\u0009`, "\u2028", `\u2028`, "\u2029", `\u2029`)

@@ -27,12 +27,12 @@ func NewProgress(w io.Writer) *Progress {
 }
 
 // Bar shows a progress bar for done out of all, with a description.
-func (l *Progress) Bar(done, all int64, words string) {
+func (l *Progress) Bar(done, all int64, text string) {
 	const width = 30
 	part := min(done, all) * 100 / max(all, 1)
 	full := int(part * width / 100)
 	bar := strings.Repeat("#", full) + strings.Repeat(" ", width-full)
-	l.Text(fmt.Sprintf("[%s] %3d %%  %s", bar, part, words))
+	l.Text(fmt.Sprintf("[%s] %3d %%  %s", bar, part, text))
 }
 
 // Text shows a text that fits on a terminal of 80 columns. An unchanged text is not written again.

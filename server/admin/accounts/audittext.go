@@ -155,13 +155,13 @@ func (s *Service) describer(ctx context.Context) func(*access.Record) *adminv1.A
 				out.Changes = storedChanges(r)
 			}
 		}
-		words := describeRecord(r, out.GetChanges())
+		text := describeRecord(r, out.GetChanges())
 		if r.Method == "AccessService/UpdateAccount" {
 			for _, o := range readable(ctx, r).Objects {
-				words += ": " + o.DescribeFields()
+				text += ": " + o.DescribeFields()
 			}
 		}
-		out.Description = &words
+		out.Description = &text
 		return out
 	}
 }

@@ -110,11 +110,11 @@ func (s *Service) addLink(ctx context.Context, address string, origin *linkOrigi
 }
 
 // follow logs in the holder of an unused link.
-func (s *Service) follow(ctx context.Context, words string) (*adminv1.LoginResponse, error) {
-	secret, maker, _ := strings.Cut(words, linkMaker)
+func (s *Service) follow(ctx context.Context, text string) (*adminv1.LoginResponse, error) {
+	secret, maker, _ := strings.Cut(text, linkMaker)
 	for _, n := range s.Others.Members() {
 		if string(n.ID) == maker {
-			return s.followAt(ctx, &n, words)
+			return s.followAt(ctx, &n, text)
 		}
 	}
 	link, ok := s.links.Use(s.now(), secret)
@@ -151,7 +151,7 @@ func (s *Service) refuseLink(ctx context.Context, why string) error {
 
 // followAt forwards the login to the node that created the link. Only that node knows whether the link was
 // used, so the link works only once across all nodes. The resulting login is valid in the whole cluster.
-func (s *Service) followAt(ctx context.Context, maker *storage.Node, words string,
+func (s *Service) followAt(ctx context.Context, maker *storage.Node, text string,
 ) (*adminv1.LoginResponse, error) {
 	select {
 	case s.asks <- struct{}{}:
@@ -166,7 +166,7 @@ func (s *Service) followAt(ctx context.Context, maker *storage.Node, words strin
 	conn, err := s.Others.Connect(maker)
 	if err == nil {
 		defer conn.Close()
-		resp, err = adminv1.NewAccessServiceClient(conn).Login(asking, &adminv1.LoginRequest{Link: words})
+		resp, err = adminv1.NewAccessServiceClient(conn).Login(asking, &adminv1.LoginRequest{Link: text})
 	}
 	switch code := status.Code(err); {
 	case err == nil:

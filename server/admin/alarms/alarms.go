@@ -139,8 +139,8 @@ func addUpgrade(alarms raised, nodes []*adminv1.Node, level uint32) {
 
 // addRecovery adds the alarm about a recovery after a restore, or completes the alarm about its closed pools.
 func (ev *Evaluator) addRecovery(alarms raised) {
-	words, _, closed := ev.Recovery()
-	if words == "" {
+	text, _, closed := ev.Recovery()
+	if text == "" {
 		return
 	}
 	if alarms["recovery"] == nil {
@@ -154,7 +154,7 @@ func (ev *Evaluator) addRecovery(alarms raised) {
 		a.Remedy = "wait until the recovery ends. An earlier end risks an address conflict for a sleeping device " +
 			"whose lease was not restored. If new clients cannot wait: dhcpctl cluster recovery end --probe"
 	}
-	alarms["recovery"].Details = words
+	alarms["recovery"].Details = text
 }
 
 // addMargin adds the alarm about a cluster that cannot lose another node.

@@ -62,7 +62,7 @@ type Evaluator struct {
 	// Site returns the site's certificate or nil. Site itself is nil if the node has no admin port.
 	Site func() (*tls.Certificate, error)
 	// Recovery describes the recovery after a restore, as GetStatusResponse does.
-	Recovery func() (words string, end *timestamppb.Timestamp, closedPools *uint32)
+	Recovery func() (text string, end *timestamppb.Timestamp, closedPools *uint32)
 	Memory   *localstore.Store
 
 	alarms        alarms

@@ -177,23 +177,23 @@ func PageOf[T any](items []T, token string, size int32, key func(T) string) ([]T
 }
 
 // ParseAddr parses the address in a request field.
-func ParseAddr(field, words string) (netip.Addr, error) {
-	words = textfile.Trim(words)
-	if words == "" {
+func ParseAddr(field, text string) (netip.Addr, error) {
+	text = textfile.Trim(text)
+	if text == "" {
 		return netip.Addr{}, ErrField(field, "missing: give an address, such as 10.67.0.100")
 	}
-	a, err := netip.ParseAddr(words)
+	a, err := netip.ParseAddr(text)
 	if err != nil || a.Zone() != "" {
-		return netip.Addr{}, ErrField(field, "%q is not an IP address: use the form 10.67.0.100", words)
+		return netip.Addr{}, ErrField(field, "%q is not an IP address: use the form 10.67.0.100", text)
 	}
 	return a.Unmap(), nil
 }
 
 // ParsePrefix parses the prefix in a request field.
-func ParsePrefix(field, words string) (netip.Prefix, error) {
-	p, err := netip.ParsePrefix(textfile.Trim(words))
+func ParsePrefix(field, text string) (netip.Prefix, error) {
+	p, err := netip.ParsePrefix(textfile.Trim(text))
 	if err != nil {
-		return netip.Prefix{}, ErrField(field, "%q is not a prefix: use the form 10.67.0.0/16", words)
+		return netip.Prefix{}, ErrField(field, "%q is not a prefix: use the form 10.67.0.0/16", text)
 	}
 	if p != p.Masked() {
 		return netip.Prefix{}, ErrField(field, "%s has host bits set: did you mean %s", p, p.Masked())

@@ -271,8 +271,8 @@ func (m *LastMessage) DescribeOutcome() string {
 		}
 		return "no free prefix"
 	}
-	if words := shortOutcomes[m.Outcome.String()]; words != "" {
-		return words
+	if text := shortOutcomes[m.Outcome.String()]; text != "" {
+		return text
 	}
 	first, _, _ := strings.Cut(m.Outcome.Meaning(), ". ")
 	return strings.ToLower(first[:1]) + strings.TrimSuffix(first[1:], ".")

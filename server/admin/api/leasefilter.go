@@ -170,11 +170,11 @@ const duidTypeLen = 2
 
 // ParseWholeClient is like ParseClient, but it does not take the first octets of a hardware address for a
 // short DUID.
-func ParseWholeClient(words string) (ClientSelector, bool) {
+func ParseWholeClient(text string) (ClientSelector, bool) {
 	const hardwareLen = 6
-	c, err := ParseClient("", words)
+	c, err := ParseClient("", text)
 	short := c.Key.DUID() != "" && len(c.Key.DUID()) < hardwareLen
-	if err != nil || short && !strings.Contains(words, reservationapi.DUIDMark) {
+	if err != nil || short && !strings.Contains(text, reservationapi.DUIDMark) {
 		return ClientSelector{}, false
 	}
 	return c, true
@@ -182,36 +182,36 @@ func ParseWholeClient(words string) (ClientSelector, bool) {
 
 // ParseClient parses a client's Key, a DUID, or a hardware address. A DUID matches all clients on a machine,
 // and a hardware address matches every client that used it.
-func ParseClient(field, words string) (c ClientSelector, err error) {
-	words = textfile.Trim(words)
-	if duid, ok := strings.CutPrefix(words, reservationapi.DUIDMark); ok && !strings.Contains(duid, "/") {
+func ParseClient(field, text string) (c ClientSelector, err error) {
+	text = textfile.Trim(text)
+	if duid, ok := strings.CutPrefix(text, reservationapi.DUIDMark); ok && !strings.Contains(duid, "/") {
 		octets, err := config.ParseDUID(duid)
 		if err != nil {
 			return c, ErrField(field, "%v", err)
 		}
-		words = reservationapi.DUIDMark + hex.EncodeToString(octets)
+		text = reservationapi.DUIDMark + hex.EncodeToString(octets)
 	}
 	for _, form := range []string{"id:", "hw:", reservationapi.DUIDMark} {
-		if strings.HasPrefix(words, form) {
-			if c.Key, err = lease.ParseKey(words); err != nil {
+		if strings.HasPrefix(text, form) {
+			if c.Key, err = lease.ParseKey(text); err != nil {
 				return c, ErrField(field, "%v", err)
 			}
 			return c, nil
 		}
 	}
-	if b, ok := ParseHardware(words); ok && len(b) != lease.GUIDLen {
+	if b, ok := ParseHardware(text); ok && len(b) != lease.GUIDLen {
 		return ClientSelector{lease.HardwareKey(Ethernet, b), string(b)}, nil
 	} else if ok {
 		c.Hardware = string(b)
 	}
-	if duid, err := config.ParseDUID(words); err == nil && len(duid) > duidTypeLen && duid[0] == 0 {
+	if duid, err := config.ParseDUID(text); err == nil && len(duid) > duidTypeLen && duid[0] == 0 {
 		c.Key = lease.DUIDKey(duid)
-		if guid, ok := config.ParseGUID(words); ok { // Many GUIDs begin like a DUID, so both are selected.
+		if guid, ok := config.ParseGUID(text); ok { // Many GUIDs begin like a DUID, so both are selected.
 			c.Hardware = string(guid)
 		}
 	}
 	if c != (ClientSelector{}) {
 		return c, nil
 	}
-	return c, ErrField(field, "%q is not a client: %s", words, clientForms)
+	return c, ErrField(field, "%q is not a client: %s", text, clientForms)
 }

@@ -116,11 +116,11 @@ func TimeKey[T ~int64](key []byte, t T) []byte {
 
 // NaturalKey appends a sort key that ignores case and compares numbers by value, so that pc-9 comes before
 // PC-10. Each number is preceded by its length.
-func NaturalKey(key []byte, words string) []byte {
-	for i := 0; i < len(words); {
-		switch c := words[i]; {
+func NaturalKey(key []byte, text string) []byte {
+	for i := 0; i < len(text); {
+		switch c := text[i]; {
 		case c >= utf8.RuneSelf:
-			r, n := utf8.DecodeRuneInString(words[i:])
+			r, n := utf8.DecodeRuneInString(text[i:])
 			key, i = utf8.AppendRune(key, unicode.ToLower(r)), i+n
 			continue
 		case c < '0' || c > '9':
@@ -131,10 +131,10 @@ func NaturalKey(key []byte, words string) []byte {
 			continue
 		}
 		end := i
-		for end < len(words) && words[end] >= '0' && words[end] <= '9' {
+		for end < len(text) && text[end] >= '0' && text[end] <= '9' {
 			end++
 		}
-		digits := strings.TrimLeft(words[i:end], "0")
+		digits := strings.TrimLeft(text[i:end], "0")
 		key, i = append(append(key, '0', byte(min(len(digits), 255))), digits...), end
 	}
 	return key

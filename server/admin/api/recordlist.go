@@ -37,11 +37,11 @@ func (l *RecordList) Add(r *reservation.Record) {
 
 // String lists the names, and counts the other records.
 func (l RecordList) String() string {
-	words := strings.Join(l.names, ", ")
+	text := strings.Join(l.names, ", ")
 	if more := l.Count - len(l.names); more > 0 {
-		words += fmt.Sprintf(" and %d more", more)
+		text += fmt.Sprintf(" and %d more", more)
 	}
-	return words
+	return text
 }
 
 // HomelessRemedy returns the remedy for records without a subnet, at a feature level.

@@ -21,7 +21,7 @@ type Search struct {
 }
 
 // SearchFor creates a search from user input.
-func SearchFor(words string) Search { return Search{Text: search.For(words)} }
+func SearchFor(text string) Search { return Search{Text: search.For(text)} }
 
 // Learn notes whether the sender of a message has a name that contains the text.
 func (s *Search) Learn(d *lastseen.Details) {

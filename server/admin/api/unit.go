@@ -30,16 +30,16 @@ func (u Unit) Prefix() netip.Prefix {
 }
 
 // ParseUnit parses the address or delegated prefix in a request field.
-func ParseUnit(field, words string) (Unit, error) {
-	if !strings.Contains(words, "/") {
-		a, err := ParseAddr(field, words)
+func ParseUnit(field, text string) (Unit, error) {
+	if !strings.Contains(text, "/") {
+		a, err := ParseAddr(field, text)
 		return Unit{Addr: a}, err
 	}
-	p, err := netip.ParsePrefix(textfile.Trim(words))
+	p, err := netip.ParsePrefix(textfile.Trim(text))
 	switch {
 	case err != nil:
 		return Unit{}, ErrField(field, "%q is neither an address such as 10.67.0.100 nor a delegated prefix such "+
-			"as 2001:db8:1000:ab00::/56", words)
+			"as 2001:db8:1000:ab00::/56", text)
 	case p.IsSingleIP():
 		return Unit{Addr: p.Addr().Unmap()}, nil
 	case p.Addr().Is4():

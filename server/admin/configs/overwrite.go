@@ -393,10 +393,10 @@ func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 
 // describeOverwritten describes a change that would be undone, with its author.
 func describeOverwritten(o *adminv1.Overwritten) string {
-	words := o.GetPath() + ": " + o.GetText()
+	text := o.GetPath() + ": " + o.GetText()
 	if o.GetRevision() != 0 {
 		author := cmp.Or(o.GetAuthor(), "an unknown author")
-		words += fmt.Sprintf(" (undoes revision %d by %s)", o.GetRevision(), author)
+		text += fmt.Sprintf(" (undoes revision %d by %s)", o.GetRevision(), author)
 	}
-	return words
+	return text
 }

@@ -45,16 +45,16 @@ func DescribeChanges(page []*adminv1.Revision, history []storage.Revision) {
 
 // describeChange describes a change, starting with the innermost object.
 func describeChange(c config.Change) string {
-	words := c.At.Describe()
+	text := c.At.Describe()
 	for outer := range c.At.Outer.Outwards() {
 		switch outer.Kind {
 		case config.StepSubnet:
-			words += " of " + outer.Name
+			text += " of " + outer.Name
 		case config.StepByClass:
-			words += " " + outer.Describe()
+			text += " " + outer.Describe()
 		default:
-			words += " of " + outer.Describe()
+			text += " of " + outer.Describe()
 		}
 	}
-	return words + " " + c.Text
+	return text + " " + c.Text
 }

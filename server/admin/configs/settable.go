@@ -75,16 +75,16 @@ func (s Settable) Names() (names []string) {
 
 // OptionValue converts an option's value from a request to YAML. It returns false if the value begins like
 // YAML but is not one complete value.
-func OptionValue(words string, list bool) (string, bool) {
-	words = textfile.Trim(words)
-	if strings.IndexAny(words, `[{"'`) == 0 {
-		return words, configfile.IsValue(words)
+func OptionValue(text string, list bool) (string, bool) {
+	text = textfile.Trim(text)
+	if strings.IndexAny(text, `[{"'`) == 0 {
+		return text, configfile.IsValue(text)
 	}
-	if !list || !strings.Contains(words, ",") {
-		return configfile.Quoted(words), true
+	if !list || !strings.Contains(text, ",") {
+		return configfile.Quoted(text), true
 	}
 	var elements []string
-	for e := range strings.SplitSeq(words, ",") {
+	for e := range strings.SplitSeq(text, ",") {
 		e = textfile.Trim(e)
 		if e != "" {
 			elements = append(elements, e)

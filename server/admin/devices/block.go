@@ -105,10 +105,10 @@ func (s *Service) checkLevel(field string, id blocklist.Identifier, needsGUID bo
 	return nil
 }
 
-// draftBlock adds or changes the block of the device or the vendor prefix that words name.
-func (s *Service) draftBlock(ctx context.Context, now *configs.State, words, reason string,
+// draftBlock adds or changes the block of the device or the vendor prefix that text names.
+func (s *Service) draftBlock(ctx context.Context, now *configs.State, text, reason string,
 ) (*adminv1.DraftDeviceBlockResponse, error) {
-	t, err := s.targetOf(ctx, words)
+	t, err := s.targetOf(ctx, text)
 	if err != nil {
 		return nil, err
 	}
@@ -144,16 +144,16 @@ func (s *Service) draftBlock(ctx context.Context, now *configs.State, words, rea
 	}, nil
 }
 
-// draftUnblock removes the block that words name, by its class or by its device.
-func (s *Service) draftUnblock(ctx context.Context, now *configs.State, words string,
+// draftUnblock removes the block that text names, by its class or by its device.
+func (s *Service) draftUnblock(ctx context.Context, now *configs.State, text string,
 ) (*adminv1.DraftDeviceBlockResponse, error) {
 	var b *block
 	all := blocksIn(now.Config)
-	if i := slices.IndexFunc(all, func(b block) bool { return b.class == textfile.Trim(words) }); i >= 0 {
+	if i := slices.IndexFunc(all, func(b block) bool { return b.class == textfile.Trim(text) }); i >= 0 {
 		b = &all[i]
-		words = b.key()
+		text = b.key()
 	}
-	t, err := s.targetOf(ctx, words)
+	t, err := s.targetOf(ctx, text)
 	if err != nil && b == nil {
 		return nil, err
 	}
@@ -432,12 +432,12 @@ func (b *block) message() *adminv1.DeviceBlock {
 }
 
 // parseReason returns a reason as a block can hold it.
-func parseReason(words string) (string, error) {
-	words = blocklist.CleanReason(words)
-	if n := utf8.RuneCountInString(words); n > blocklist.ReasonMax {
+func parseReason(text string) (string, error) {
+	text = blocklist.CleanReason(text)
+	if n := utf8.RuneCountInString(text); n > blocklist.ReasonMax {
 		return "", api.ErrField("reason", "%d characters long, but the maximum is %d", n, blocklist.ReasonMax)
 	}
-	return words, nil
+	return text, nil
 }
 
 // cardsOnlyNote says what a block without a DUID means for DHCPv6.
@@ -555,39 +555,39 @@ func (t *target) needsGUID() bool {
 		!slices.ContainsFunc(t.known.GetLastMessages(), inMessage)
 }
 
-// identifierIn returns the hardware address or the DUID that words spell out.
-func identifierIn(words string) (deviceIdentifier, bool) {
-	c, ok := api.ParseWholeClient(words)
+// identifierIn returns the hardware address or the DUID that text spells out.
+func identifierIn(text string) (deviceIdentifier, bool) {
+	c, ok := api.ParseWholeClient(text)
 	if !ok {
 		return deviceIdentifier{}, false
 	}
 	id := (&deviceQuery{client: c}).identifiers()[0]
-	return id, id.kind == byHardware || id.kind == byDUID && !isBare(words)
+	return id, id.kind == byHardware || id.kind == byDUID && !isBare(text)
 }
 
-// isBare reports whether words are only hex digits and separators. A mistyped hardware address may look like
+// isBare reports whether text has only hex digits and separators. A mistyped hardware address may look like
 // a DUID.
-func isBare(words string) bool {
-	_, err := config.ParseHardware(words)
+func isBare(text string) bool {
+	_, err := config.ParseHardware(text)
 	return err == nil
 }
 
-// targetOf returns the device that words name. Only a hardware address or a DUID can name an unknown device.
-func (s *Service) targetOf(ctx context.Context, words string) (*target, error) {
-	words = textfile.Trim(words)
-	if words == "" {
+// targetOf returns the device that text names. Only a hardware address or a DUID can name an unknown device.
+func (s *Service) targetOf(ctx context.Context, text string) (*target, error) {
+	text = textfile.Trim(text)
+	if text == "" {
 		return nil, api.ErrField("device", "missing: give the hardware address or the name of a device")
 	}
-	if blocklist.IsPattern(words) {
-		prefix, err := blocklist.ParsePrefix(words)
+	if blocklist.IsPattern(text) {
+		prefix, err := blocklist.ParsePrefix(text)
 		if err != nil {
 			return nil, api.ErrField("device", "%v", err)
 		}
 		return &target{vendor: prefix.Value}, nil
 	}
-	id, spelt := identifierIn(words)
+	id, spelt := identifierIn(text)
 	if !spelt {
-		_, d, err := s.named(ctx, "device", words, (*roster).presentAs)
+		_, d, err := s.named(ctx, "device", text, (*roster).presentAs)
 		if err != nil {
 			return nil, err
 		}
@@ -595,7 +595,7 @@ func (s *Service) targetOf(ctx context.Context, words string) (*target, error) {
 	}
 	if id.kind != byHardware && id.kind != byDUID {
 		return nil, api.ErrField("device", "%.80q has neither a known hardware address nor a DUID: give its "+
-			"hardware address, or write a class with ignore: on", words)
+			"hardware address, or write a class with ignore: on", text)
 	}
 	_, g, err := s.findDevices(ctx, &adminv1.FindDevicesRequest{Search: id.String()})
 	if err != nil {
@@ -608,7 +608,7 @@ func (s *Service) targetOf(ctx context.Context, words string) (*target, error) {
 	t := d.target(id)
 	if len(t.otherCards) > 0 && (!spelt || id.kind != byHardware) {
 		return nil, api.ErrField("device", "%.80q has several hardware addresses, which may belong to several "+
-			"machines: use one of %s", words, api.Candidates(d.cards(), deviceIdentifier.String))
+			"machines: use one of %s", text, api.Candidates(d.cards(), deviceIdentifier.String))
 	}
 	return t, nil
 }
@@ -646,8 +646,8 @@ func (d *device) target(id deviceIdentifier) *target {
 		if id.kind != byHardware || !slices.Contains(r.GetHardware(), id.String()) {
 			continue
 		}
-		for _, words := range r.GetHardware() {
-			if card, err := config.ParseHardware(words); err == nil {
+		for _, text := range r.GetHardware() {
+			if card, err := config.ParseHardware(text); err == nil {
 				own.add([]deviceIdentifier{{byHardware, string(card)}})
 			}
 		}

@@ -104,12 +104,12 @@ func (s *Service) overruled(d *device) (found []blocked.Misplacement) {
 	return slices.CompactFunc(found, func(a, b blocked.Misplacement) bool { return a.Reserved == b.Reserved })
 }
 
-// asSentence gives words a capital letter and a full stop.
-func asSentence(words string) string {
-	if words == "" {
+// asSentence gives text a capital letter and a full stop.
+func asSentence(text string) string {
+	if text == "" {
 		return ""
 	}
-	return strings.ToUpper(words[:1]) + words[1:] + "."
+	return strings.ToUpper(text[:1]) + text[1:] + "."
 }
 
 // sender returns the identity in a message as a lease without an address. A renewal passes no relay agent, so

@@ -77,31 +77,31 @@ type deviceQuery struct {
 }
 
 // parseDeviceQuery parses a device search.
-func parseDeviceQuery(words string) (*deviceQuery, error) {
-	words = textfile.Trim(words)
-	if words == "" {
+func parseDeviceQuery(text string) (*deviceQuery, error) {
+	text = textfile.Trim(text)
+	if text == "" {
 		return nil, api.ErrField("search", "missing: give a name, an address or an identifier of the device")
 	}
-	if a, ok := search.Address(words); ok {
-		words = a.String()
+	if a, ok := search.Address(text); ok {
+		text = a.String()
 	}
 	w := &deviceQuery{
-		words: words, part: api.SearchFor(words), most: devicesMax * deviceLeasesMax, timeout: api.BarrierTime,
+		words: text, part: api.SearchFor(text), most: devicesMax * deviceLeasesMax, timeout: api.BarrierTime,
 	}
-	if match, err := reservations.Match(words); err == nil {
+	if match, err := reservations.Match(text); err == nil {
 		w.reserved = match
 	}
-	if guid, ok := config.ParseGUID(words); ok {
+	if guid, ok := config.ParseGUID(text); ok {
 		w.asGUID(guid)
 		return w, nil
 	}
-	if u, err := api.ParseUnit("search", words); err == nil {
+	if u, err := api.ParseUnit("search", text); err == nil {
 		w.unit = u
 		return w, nil
 	}
-	if c, ok := api.ParseWholeClient(words); ok {
+	if c, ok := api.ParseWholeClient(text); ok {
 		w.client = c
-	} else if id, err := config.ParseClientID(words); err == nil {
+	} else if id, err := config.ParseClientID(text); err == nil {
 		w.clientID = lease.ClientIDKey(id)
 	}
 	return w, nil

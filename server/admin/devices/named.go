@@ -32,13 +32,13 @@ func noPreference(*roster, *summary, string) bool { return false }
 // because the caller may change the device. field names the texts in errors.
 func (r *roster) find(field string, prefer preference, texts ...string) ([]summary, error) {
 	found := make(map[string][]summary, len(texts))
-	for _, words := range texts {
-		found[normal(words)] = nil
+	for _, text := range texts {
+		found[normal(text)] = nil
 	}
-	note := func(d *summary, words string) {
-		if list, wanted := found[words]; wanted && words != "" &&
+	note := func(d *summary, text string) {
+		if list, wanted := found[text]; wanted && text != "" &&
 			(len(list) == 0 || list[len(list)-1].start != d.start) {
-			found[words] = append(list, *d)
+			found[text] = append(list, *d)
 		}
 	}
 	for d := range r.all(false) {
@@ -56,25 +56,25 @@ func (r *roster) find(field string, prefer preference, texts ...string) ([]summa
 		}
 	}
 	var out []summary
-	for _, words := range texts {
-		list := found[normal(words)]
+	for _, text := range texts {
+		list := found[normal(text)]
 		if own := slices.DeleteFunc(slices.Clone(list), func(d summary) bool {
-			return !prefer(r, &d, words)
+			return !prefer(r, &d, text)
 		}); len(own) > 0 {
 			list = own
 		}
-		switch _, isHardware := api.ParseHardware(words); len(list) {
+		switch _, isHardware := api.ParseHardware(text); len(list) {
 		case 0:
-			if isHardware || !isName(words) {
-				return nil, api.ErrField(field, "no device is known by %.80q: see dhcpctl device list", words)
+			if isHardware || !isName(text) {
+				return nil, api.ErrField(field, "no device is known by %.80q: see dhcpctl device list", text)
 			}
 			return nil, api.ErrField(field, "%.80q is not an address, and no device has this name: see dhcpctl "+
-				"device list", words)
+				"device list", text)
 		case 1:
 			out = append(out, list[0])
 		default:
 			slices.SortStableFunc(list, func(a, b summary) int { return cmp.Compare(a.state, b.state) })
-			return nil, api.ErrField(field, "%.80q matches %d devices: use one of %s", words, len(list),
+			return nil, api.ErrField(field, "%.80q matches %d devices: use one of %s", text, len(list),
 				api.Candidates(list, func(d summary) string {
 					return cmp.Or(strings.Join(r.describe(&d).GetAddresses(), ", "), d.key())
 				}))
@@ -84,14 +84,14 @@ func (r *roster) find(field string, prefer preference, texts ...string) ([]summa
 }
 
 // normal returns the same string for all notations of a name, an address or a hardware address.
-func normal(words string) string {
-	if hardware, ok := api.ParseHardware(textfile.Trim(words)); ok {
+func normal(text string) string {
+	if hardware, ok := api.ParseHardware(textfile.Trim(text)); ok {
 		return config.FormatHardware(hardware)
 	}
-	if unit, err := api.ParseUnit("", words); err == nil {
+	if unit, err := api.ParseUnit("", text); err == nil {
 		return lease.FormatUnit(unit.Addr, unit.Bits)
 	}
-	return search.Fold(textfile.Trim(words))
+	return search.Fold(textfile.Trim(text))
 }
 
 // reservedAs reports whether a reservation gives a device this name.
@@ -147,15 +147,15 @@ func (s *Service) resolve(ctx context.Context, req any) error {
 	return nil
 }
 
-// isName reports whether words cannot be meant as an address or as a key with a kind. The errors for those
+// isName reports whether text cannot be meant as an address or as a key with a kind. The errors for those
 // say more.
-func isName(words string) bool {
-	words = textfile.Trim(words)
-	kind, rest, marked := strings.Cut(words, ":")
+func isName(text string) bool {
+	text = textfile.Trim(text)
+	kind, rest, marked := strings.Cut(text, ":")
 	if marked {
 		return strings.Contains(kind, " ") || strings.HasPrefix(rest, " ")
 	}
-	return words != "" && (strings.Trim(words, "0123456789./") != "" || !strings.Contains(words, "."))
+	return text != "" && (strings.Trim(text, "0123456789./") != "" || !strings.Contains(text, "."))
 }
 
 // resolveAddress replaces a name with the address of the device's lease. If the device has several leases,

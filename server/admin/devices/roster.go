@@ -548,9 +548,9 @@ func (s *Service) rosterFor(ctx context.Context, name string) (*roster, error) {
 	return s.wholeRoster(ctx, now, heard), ctx.Err()
 }
 
-// holderOf returns the identifiers in the lease of an address or a prefix, or nil if words name no lease.
-func (s *Service) holderOf(words string) []deviceIdentifier {
-	unit, err := api.ParseUnit("", words)
+// holderOf returns the identifiers in the lease of an address or a prefix, or nil if text names no lease.
+func (s *Service) holderOf(text string) []deviceIdentifier {
+	unit, err := api.ParseUnit("", text)
 	if err != nil {
 		return nil
 	}

@@ -60,9 +60,9 @@ func (s Searches) Suggest(ctx context.Context, req *adminv1.SuggestRequest,
 // Identify returns the key of the only device that matches a text, or "" if no device matches. If several
 // devices match, the error lists them for field. A present device that matches exactly hides the former
 // devices, unless the caller asks about a time before its lease. at is that time, or nil.
-func (s *Service) Identify(ctx context.Context, field, words string, at *timestamppb.Timestamp,
+func (s *Service) Identify(ctx context.Context, field, text string, at *timestamppb.Timestamp,
 ) (string, error) {
-	wanted, err := parseDeviceQuery(words)
+	wanted, err := parseDeviceQuery(text)
 	if err != nil {
 		return "", nil //nolint:nilerr // An empty text matches no device.
 	}
@@ -84,7 +84,7 @@ func (s *Service) Identify(ctx context.Context, field, words string, at *timesta
 	case 1:
 		return found[0].GetKey(), nil
 	default:
-		return "", api.ErrField(field, "%.80q matches several devices: use one of %s", words,
+		return "", api.ErrField(field, "%.80q matches several devices: use one of %s", text,
 			describeCandidates(found))
 	}
 }

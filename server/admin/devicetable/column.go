@@ -136,21 +136,21 @@ func Meanings(columns []*adminv1.ImportedColumn) (lines []string) {
 		"columns that are left out as secrets, unless you name them"}
 	lists := make([][]string, len(titles))
 	for _, c := range columns {
-		list, words := 0, c.GetName()
+		list, text := 0, c.GetName()
 		switch field := strings.TrimPrefix(c.GetPart()+"."+c.GetField(), "."); {
 		case c.GetSecret():
 			list = 3
 		case c.GetField() == fieldNobody:
 			list = 2
-		case field == fieldLabels && c.GetLabel() == words:
+		case field == fieldLabels && c.GetLabel() == text:
 			list = 1
 		case c.GetField() == fieldLabels:
-			list, words = 1, words+" → "+strings.TrimSuffix(field, fieldLabels)+c.GetLabel()
+			list, text = 1, text+" → "+strings.TrimSuffix(field, fieldLabels)+c.GetLabel()
 		default:
-			words += " → " + field
+			text += " → " + field
 		}
-		if !slices.Contains(lists[list], words) {
-			lists[list] = append(lists[list], words)
+		if !slices.Contains(lists[list], text) {
+			lists[list] = append(lists[list], text)
 		}
 	}
 	for i, list := range lists {

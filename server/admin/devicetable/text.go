@@ -31,13 +31,13 @@ var errTooWide = fmt.Errorf("a row has more than %d cells: check that each devic
 func isControl(r rune) bool { return unicode.IsControl(r) && r != '\t' && r != '\n' && r != '\r' }
 
 // Clean replaces the control characters of a text.
-func Clean(words string) string {
+func Clean(text string) string {
 	return strings.Map(func(r rune) rune {
 		if isControl(r) {
 			return utf8.RuneError
 		}
 		return r
-	}, words)
+	}, text)
 }
 
 // WhyNoText returns why the texts that a record gets, and that old does not have, are refused. It returns ""

@@ -31,7 +31,7 @@ type Service struct {
 	Recaller Recaller
 	// Identify returns the key of the only device that matches a text, or "" if no device matches. at is the
 	// time that the caller asks about, or nil.
-	Identify func(ctx context.Context, field, words string, at *timestamppb.Timestamp) (string, error)
+	Identify func(ctx context.Context, field, text string, at *timestamppb.Timestamp) (string, error)
 }
 
 // reading returns s for one call. A stale call reads the state from which this node serves.

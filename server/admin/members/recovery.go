@@ -24,7 +24,7 @@ const closedPoolsNamed = 3
 
 // Recovery describes the recovery after a restore or a take-over, and returns when it ends and the number of
 // closed pools. All results are zero if the cluster is not recovering.
-func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPools *uint32) {
+func (s *Service) Recovery() (text string, end *timestamppb.Timestamp, closedPools *uint32) {
 	var until, doubt lease.Instant
 	var closed []string
 	var pools int
@@ -80,12 +80,12 @@ func heldOutputs(v storage.View) (held []string) {
 
 // describeClosedPool names a pool that is closed to new clients, and says for how many minutes.
 func describeClosedPool(v storage.View, p *config.CompiledPool) string {
-	words := p.Range.First.String() + "-" + p.Range.Last.String()
-	words += " " + storage.DescribeWait(v.Clock(), v.ClosedUntil(p))
+	text := p.Range.First.String() + "-" + p.Range.Last.String()
+	text += " " + storage.DescribeWait(v.Clock(), v.ClosedUntil(p))
 	if v.IsSlow(p) {
-		words += ", because BOOTP clients do not renew"
+		text += ", because BOOTP clients do not renew"
 	}
-	return words
+	return text
 }
 
 // EndRecovery ends the recovery at an operator's request.
@@ -97,7 +97,7 @@ func (s *Service) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryReque
 	if old := s.Cluster.Status().Predecessor; old != "" {
 		return nil, api.ErrState("STATE", "recovery", "recovery: "+old+"; "+alarms.PredecessorRemedy)
 	}
-	if words, _, _ := s.Recovery(); words == "" {
+	if text, _, _ := s.Recovery(); text == "" {
 		return nil, api.ErrState("STATE", "recovery", "recovery: the cluster is not recovering")
 	}
 	_, err := s.Submit(ctx, "recovery", storage.EndRecovery{

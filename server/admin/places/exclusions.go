@@ -43,11 +43,11 @@ func (r *Reserved) Warnings(conf *config.Compiled) []string {
 		if count > namedMax {
 			continue
 		}
-		words := config.AddrRange{First: p.Addr(), Last: config.LastAddr(p)}.String()
-		if words != exclusion.String() {
-			words += " (in " + exclusion.String() + ")"
+		text := config.AddrRange{First: p.Addr(), Last: config.LastAddr(p)}.String()
+		if text != exclusion.String() {
+			text += " (in " + exclusion.String() + ")"
 		}
-		first = append(first, words)
+		first = append(first, text)
 	}
 	if count == 0 {
 		return nil

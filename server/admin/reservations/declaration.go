@@ -84,13 +84,13 @@ func (st *deletions) carryOut(ctx context.Context) (freed *adminv1.FreedAddresse
 	return freed, nil
 }
 
-// prefixed puts words before the text of err, and keeps its status if it has one.
-func prefixed(err error, words string) error {
+// prefixed puts text before the message of err, and keeps its status if it has one.
+func prefixed(err error, text string) error {
 	if call := api.AsCall(err); call != nil {
-		call.Text = words + ": " + call.Text
+		call.Text = text + ": " + call.Text
 		return call
 	}
-	return api.ErrState("STATE", "reservation", words+": "+err.Error())
+	return api.ErrState("STATE", "reservation", text+": "+err.Error())
 }
 
 // deleteLeases is force.Delete for the leases that still block, with one confirmation of the members.

@@ -98,8 +98,8 @@ func optionsFor(source string, columns []string, c *config.Compiled, book *reser
 	if len(columns) > columnsMax {
 		return o, api.ErrField("columns", "%d entries: at most %d", len(columns), columnsMax)
 	}
-	for _, words := range columns {
-		named, err := config.ParseColumn(words)
+	for _, text := range columns {
+		named, err := config.ParseColumn(text)
 		if err != nil {
 			return o, api.ErrField("columns", "%v", err)
 		}

@@ -406,12 +406,12 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 		}
 		return slices.Values(b.Having(reservation.CardIdentity(hw)))
 	}
-	switch kind, said, _ := strings.Cut(configfile.TrimValue(key), ":"); kind { // Match has checked the value.
+	switch kind, text, _ := strings.Cut(configfile.TrimValue(key), ":"); kind { // Match has checked the value.
 	case "id", string(config.ByClientID):
-		id, _ := config.ParseClientID(said)
+		id, _ := config.ParseClientID(text)
 		return slices.Values(b.Having(reservation.ClientIDIdentity(id)))
 	case "duid":
-		duid, _ := config.ParseDUID(said)
+		duid, _ := config.ParseDUID(text)
 		return slices.Values(b.Having(reservation.DUIDIdentity(duid)))
 	}
 	return b.All(0)
@@ -473,11 +473,11 @@ func recordsFrom(token string) (from reservation.Cursor, ok bool) {
 	if err != nil {
 		return from, false
 	}
-	words, ok := strings.CutPrefix(key, recordsToken)
+	text, ok := strings.CutPrefix(key, recordsToken)
 	if !ok {
 		return from, false
 	}
-	addr, number, _ := strings.Cut(words, " ")
+	addr, number, _ := strings.Cut(text, " ")
 	if from.Addr, err = netip.ParseAddr(addr); err == nil {
 		from.Number, err = strconv.ParseUint(number, 10, 64)
 	}

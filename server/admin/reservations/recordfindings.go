@@ -60,8 +60,8 @@ func overruled(conf *config.Compiled, book *reservation.Book) (out []*adminv1.Im
 func secretLabels(conf *config.Compiled, book *reservation.Book) (out []*adminv1.Impairment) {
 	wanted := UsedLabels(conf)
 	for _, s := range conf.Config.Sources {
-		for _, words := range s.Columns {
-			if c, _ := config.ParseColumn(words); c.Field == config.LabelColumn { // The configuration is valid.
+		for _, text := range s.Columns {
+			if c, _ := config.ParseColumn(text); c.Field == config.LabelColumn { // The configuration is valid.
 				wanted = append(wanted, c.Key, c.Heading)
 			}
 		}

@@ -92,9 +92,9 @@ func recordSubject(conf *config.Config, book *reservation.Book, c *storage.Reser
 	if r.Address.IsValid() {
 		where = r.Address.String()
 	}
-	words := "reservation " + where + " for " + displayName(r)
+	text := "reservation " + where + " for " + displayName(r)
 	if !had || c.Delete {
-		return words
+		return text
 	}
 	changes := differing(auditvalues.Messages(r, &c.Record))
 	stored := []storage.ReservationChange{*c}
@@ -108,7 +108,7 @@ func recordSubject(conf *config.Config, book *reservation.Book, c *storage.Reser
 	if len(changes) == 0 && r.Source != c.Record.Source {
 		changes = append(changes, instead("source", r.Source, c.Record.Source))
 	}
-	return words + ": " + cmp.Or(strings.Join(changes, ", "), "as it was")
+	return text + ": " + cmp.Or(strings.Join(changes, ", "), "as it was")
 }
 
 // instead describes the change of a field.

@@ -249,14 +249,14 @@ func (s *Service) noteBlocks(ctx context.Context, st *deletions, r *adminv1.Rese
 func (s *Service) markBlock(req stating, r *adminv1.Reservation, k *blocked.Block) []string {
 	x := s.Blocked(k)
 	api.AddBlock(r, x)
-	words := api.DescribeBlocked(x)
+	text := api.DescribeBlocked(x)
 	switch cause := x.GetCause(); {
 	case cause == blocked.BeingFreed && !k.Bound,
 		cause == blocked.Waiting && !req.GetOldDeviceGone(): // foresee names the waits.
 		return nil
 	case k.Bound && !k.Own && !k.Unproven:
-		words = fmt.Sprintf("%s has a lease for %s, and will lose it; %s", describeHolder(&k.Lease),
-			lease.FormatUnit(k.Lease.Addr, k.Lease.Bits), words)
+		text = fmt.Sprintf("%s has a lease for %s, and will lose it; %s", describeHolder(&k.Lease),
+			lease.FormatUnit(k.Lease.Addr, k.Lease.Bits), text)
 	}
-	return []string{words}
+	return []string{text}
 }

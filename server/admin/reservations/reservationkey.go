@@ -26,7 +26,7 @@ func Match(key string) (func(*config.Reservation) bool, error) {
 	if hw, ok := api.ParseHardware(key); ok {
 		return func(r *config.Reservation) bool { return hasCard(r, hw) }, nil
 	}
-	kind, said, _ := strings.Cut(key, ":")
+	kind, text, _ := strings.Cut(key, ":")
 	parse, of := config.ParseRelayValue, (func(*config.Reservation) [][]byte)(nil)
 	switch kind {
 	case "id", string(config.ByClientID):
@@ -40,10 +40,10 @@ func Match(key string) (func(*config.Reservation) bool, error) {
 	case string(config.ByRelayID):
 		of = func(r *config.Reservation) [][]byte { return r.RelayID }
 	case string(config.ByClass):
-		return func(r *config.Reservation) bool { return slices.Contains(r.Class, said) }, nil
+		return func(r *config.Reservation) bool { return slices.Contains(r.Class, text) }, nil
 	}
 	if of != nil {
-		if value, err := parse(said); err == nil {
+		if value, err := parse(text); err == nil {
 			return func(r *config.Reservation) bool { return hasValue(of(r), value) }, nil
 		}
 	}

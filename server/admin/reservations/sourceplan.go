@@ -286,8 +286,8 @@ func (p *sheetPlan) status(resp *adminv1.ImportReservationsResponse) storage.Sou
 const remarkMark = "note: "
 
 // oneLine returns text from outside as one line of at most that many bytes.
-func oneLine(words string, most int) string {
-	return devicetable.Clean(strings.Join(strings.Fields(humanize.Truncate(words, most)), " "))
+func oneLine(text string, most int) string {
+	return devicetable.Clean(strings.Join(strings.Fields(humanize.Truncate(text, most)), " "))
 }
 
 func (p *sheetPlan) whyUnclear() string {

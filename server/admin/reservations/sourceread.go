@@ -103,16 +103,16 @@ func (s *Sources) keepReading(ctx context.Context, source *config.Source) {
 	ctx = context.WithValue(ctx, api.CallerKey{}, api.Caller{
 		Name: "source " + source.Name, Role: access.Editor, Method: "SourceService/SyncSource",
 	})
-	for said := ""; ; {
+	for text := ""; ; {
 		next := time.Now().Add(time.Duration(source.Interval()) * time.Second)
 		if s.Records.Barrier(ctx) != nil { // A new leader needs a moment.
 			next = time.Now()
 		} else if _, err := s.read(ctx, &adminv1.SyncSourceRequest{Name: source.Name}); err == nil {
-			said = ""
-		} else if ctx.Err() == nil && err.Error() != said {
-			said = err.Error()
+			text = ""
+		} else if ctx.Err() == nil && err.Error() != text {
+			text = err.Error()
 			s.Records.Log.WarnContext(ctx, "reservations do not follow their source", "source", source.Name,
-				"error", said)
+				"error", text)
 		}
 		if !wallclock.Sleep(ctx, max(time.Until(next), lookEvery)) {
 			return

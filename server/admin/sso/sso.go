@@ -231,10 +231,10 @@ func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter LoginFunc) 
 	if err != nil {
 		return "", err
 	}
-	if said := r.FormValue("error"); said != "" {
+	if text := r.FormValue("error"); text != "" {
 		return "", &Refusal{
 			Code: http.StatusForbidden, Text: p.host() + " refused the sign-in",
-			Cause: fmt.Errorf("%.100q, %.300q", said, r.FormValue("error_description")),
+			Cause: fmt.Errorf("%.100q, %.300q", text, r.FormValue("error_description")),
 		}
 	}
 	claims, err := p.exchange(r.Context(), r.FormValue("code"), b)

@@ -42,8 +42,8 @@ type subnetDraft struct {
 }
 
 // draft begins a draft of the subnet with that prefix. A subnet that is not configured would come last.
-func (s *Service) draft(ctx context.Context, words string) (*subnetDraft, error) {
-	prefix, err := api.ParsePrefix("prefix", words)
+func (s *Service) draft(ctx context.Context, text string) (*subnetDraft, error) {
+	prefix, err := api.ParsePrefix("prefix", text)
 	if err != nil {
 		return nil, err
 	}
@@ -188,16 +188,16 @@ func (d *subnetDraft) setExclusions(list []string) error {
 	if d.subnet != nil {
 		was = humanize.Each(d.subnet.Exclude, config.AddrRange.String)
 	}
-	for _, words := range list {
-		words = textfile.Trim(words)
-		r, err := parseRange(words)
+	for _, text := range list {
+		text = textfile.Trim(text)
+		r, err := parseRange(text)
 		if err != nil {
 			return api.ErrField("exclude", "%v", err)
 		}
 		if slices.Contains(was, r.String()) {
-			words = r.String()
+			text = r.String()
 		}
-		wanted = append(wanted, words)
+		wanted = append(wanted, text)
 	}
 	return d.edit("the exclusions", func(source string) (string, bool) {
 		return d.part.SetList(source, "exclude", was, wanted)
@@ -257,14 +257,14 @@ func (s *Service) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 }
 
 // choosePool narrows the draft to the pool with the given range.
-func (d *subnetDraft) choosePool(words string) error {
-	if words == "" {
+func (d *subnetDraft) choosePool(text string) error {
+	if text == "" {
 		return api.ErrField("pool", "missing: give the range of a pool")
 	}
-	wanted, err := parseRange(words)
+	wanted, err := parseRange(text)
 	d.part.Pool = slices.IndexFunc(d.subnet.Pools, func(p config.Pool) bool { return p.Range == wanted })
 	if err != nil || d.part.Pool < 0 {
-		return api.ErrNotFound("pool", words, "no longer in "+d.prefix.String()+": reload the page")
+		return api.ErrNotFound("pool", text, "no longer in "+d.prefix.String()+": reload the page")
 	}
 	return nil
 }
@@ -285,11 +285,11 @@ func (d *subnetDraft) changePool(values map[string]string, fields []string) erro
 }
 
 // parseRange parses the range of an IPv4 or IPv6 pool.
-func parseRange(words string) (config.AddrRange, error) {
-	if strings.Contains(words, ":") {
-		return config.ParseAddrRange6(words)
+func parseRange(text string) (config.AddrRange, error) {
+	if strings.Contains(text, ":") {
+		return config.ParseAddrRange6(text)
 	}
-	return config.ParseAddrRange(words)
+	return config.ParseAddrRange(text)
 }
 
 // optionKeys returns the configuration key for a subnet's options, and the name of the DNS server option.

@@ -70,8 +70,8 @@ var punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 
 // anchorOf returns the anchor that a heading has on GitHub and GitLab, because the links use that anchor.
 // earlier counts the headings of the page so far.
-func anchorOf(words string, earlier map[string]int) string {
-	anchor := strings.ReplaceAll(strings.ToLower(punctuation.ReplaceAllString(words, "")), " ", "-")
+func anchorOf(text string, earlier map[string]int) string {
+	anchor := strings.ReplaceAll(strings.ToLower(punctuation.ReplaceAllString(text, "")), " ", "-")
 	if earlier[anchor]++; earlier[anchor] > 1 {
 		return fmt.Sprintf("%s-%d", anchor, earlier[anchor]-1)
 	}
@@ -80,19 +80,19 @@ func anchorOf(words string, earlier map[string]int) string {
 
 // heading gives a heading its anchor.
 func (p *page) heading(h *ast.Heading) {
-	words := ""
+	text := ""
 	for _, n := range below(h) {
 		if t, ok := n.(*ast.Text); ok {
-			words += string(t.Value(p.source))
+			text += string(t.Value(p.source))
 		}
 	}
-	anchor := anchorOf(words, p.anchors)
+	anchor := anchorOf(text, p.anchors)
 	h.SetAttributeString("id", anchor)
 	switch h.Level {
 	case 1:
-		p.title = words
+		p.title = text
 	case 2:
-		fmt.Fprintf(&p.sections, `<a href="#%s">%s</a>`, anchor, html.EscapeString(words))
+		fmt.Fprintf(&p.sections, `<a href="#%s">%s</a>`, anchor, html.EscapeString(text))
 	}
 }
 

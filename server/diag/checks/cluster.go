@@ -24,8 +24,8 @@ func checkCluster(f *Facts, r *Report) {
 
 // checkTakeOver reports the last automatic take-over, if there was one.
 func checkTakeOver(f *Facts, r *Report) {
-	if words := DescribeTakeOver(f.Status, time.Now()); words != "" {
-		r.Fine("%s", words)
+	if text := DescribeTakeOver(f.Status, time.Now()); text != "" {
+		r.Fine("%s", text)
 	}
 }
 

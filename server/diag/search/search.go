@@ -31,8 +31,8 @@ type Text struct {
 }
 
 // For returns the Text for user input. notations are further forms of the input, in lower case.
-func For(words string, notations ...string) Text {
-	typed := textfile.Trim(words)
+func For(text string, notations ...string) Text {
+	typed := textfile.Trim(text)
 	if typed == "" {
 		return Text{}
 	}
@@ -64,15 +64,15 @@ func For(words string, notations ...string) Text {
 // padding matches the leading zeros of a number in an IPv4 address.
 var padding = regexp.MustCompile(`(^|\.)0{1,2}(\d)`)
 
-// Address returns the IP address that words stands for. The address may have the prefix length of its subnet,
+// Address returns the IP address that text stands for. The address may have the prefix length of its subnet,
 // as in 10.67.0.5/16, and leading zeros, which do not make a number octal. The prefix of a subnet is not an
 // address.
-func Address(words string) (netip.Addr, bool) {
-	words = padding.ReplaceAllString(textfile.Trim(words), "$1$2")
-	if p, err := netip.ParsePrefix(words); err == nil && (p != p.Masked() || p.IsSingleIP()) {
+func Address(text string) (netip.Addr, bool) {
+	text = padding.ReplaceAllString(textfile.Trim(text), "$1$2")
+	if p, err := netip.ParsePrefix(text); err == nil && (p != p.Masked() || p.IsSingleIP()) {
 		return p.Addr().Unmap(), true
 	}
-	a, ok := config.ParseAddress(words)
+	a, ok := config.ParseAddress(text)
 	return a.Unmap(), ok
 }
 
@@ -131,9 +131,9 @@ const (
 )
 
 // hardwareForms returns the notations that lists use for a hardware address or a part of one: with colons,
-// and as plain digits. It returns nil if words is neither.
-func hardwareForms(words string) (forms []string) {
-	if guid, ok := config.ParseGUID(words); ok {
+// and as plain digits. It returns nil if text is neither.
+func hardwareForms(text string) (forms []string) {
+	if guid, ok := config.ParseGUID(text); ok {
 		return []string{config.FormatHardware(guid), hex.EncodeToString(guid)}
 	}
 	groups := strings.Split(strings.Map(func(r rune) rune {
@@ -141,14 +141,14 @@ func hardwareForms(words string) (forms []string) {
 			return ':'
 		}
 		return r
-	}, strings.TrimPrefix(words, "ethernet ")), ":")
+	}, strings.TrimPrefix(text, "ethernet ")), ":")
 	digits := strings.Join(groups, "")
 	long := slices.ContainsFunc(groups, func(g string) bool { return len(g) >= groupLen })
-	likeIPv4 := !long && strings.Trim(words, "0123456789.") == ""
+	likeIPv4 := !long && strings.Trim(text, "0123456789.") == ""
 	if digits == "" || strings.Trim(digits, hexDigits) != "" || likeIPv4 {
 		return nil
 	}
-	if b, err := config.ParseHardware(words); err == nil && len(b) == ethernetLen {
+	if b, err := config.ParseHardware(text); err == nil && len(b) == ethernetLen {
 		return []string{config.FormatHardware(b), hex.EncodeToString(b)}
 	}
 	last := len(groups) - 1

@@ -190,7 +190,7 @@ func socketsFromProc(port uint16, name string) []socket {
 
 // processOf returns a description of the process that owns a socket, and the inodes of all its sockets. Only
 // root can see the sockets of other users; without that right the results are empty.
-func processOf(inode string) (words string, inodes map[string]bool) {
+func processOf(inode string) (text string, inodes map[string]bool) {
 	descriptors, err := filepath.Glob("/proc/[0-9]*/fd/*")
 	if err != nil {
 		return "", nil

@@ -22,11 +22,11 @@ type Value struct {
 
 // String describes the value, as in "boot-file-name snp.efi for class pxe".
 func (v Value) String() string {
-	words := strings.TrimSpace(v.What + " " + v.Before)
+	text := strings.TrimSpace(v.What + " " + v.Before)
 	if v.Class != "" {
-		words += " for class " + v.Class
+		text += " for class " + v.Class
 	}
-	return words
+	return text
 }
 
 // boots reports whether a setting says what to boot. Only firmware requests it, which is rarely heard.

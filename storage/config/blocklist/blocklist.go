@@ -59,9 +59,9 @@ func Test(ids []Identifier, reason string) string {
 
 // CleanReason returns a reason on one line, so that it cannot end its comment. It straightens the curly
 // quotes and replaces the invisible characters that cause a warning in an expression.
-func CleanReason(words string) string {
-	words = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "‘", "'").Replace(words)
-	return strings.Join(strings.FieldsFunc(words, func(r rune) bool {
+func CleanReason(text string) string {
+	text = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "‘", "'").Replace(text)
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\u200b' || r == '\ufeff'
 	}), " ")
 }

@@ -41,24 +41,24 @@ func OfCard(hardware string) []Identifier {
 	return ids
 }
 
-// IsPattern reports whether words are meant as a vendor prefix, because they consist of hex digits,
+// IsPattern reports whether text is meant as a vendor prefix, because it consists of hex digits,
 // separators and at least one *.
-func IsPattern(words string) bool {
-	return strings.Contains(words, "*") && strings.Trim(words, "0123456789abcdefABCDEF:-. *") == ""
+func IsPattern(text string) bool {
+	return strings.Contains(text, "*") && strings.Trim(text, "0123456789abcdefABCDEF:-. *") == ""
 }
 
 // prefixForm matches whole octets, followed by one * or by one for each missing octet.
 var prefixForm = regexp.MustCompile(`^((?:[[:xdigit:]]{2}[-:. ]?)+)\*(?:[-:. ]?\*)*$`)
 
 // ParsePrefix reads a vendor prefix such as b8:27:eb:*, B8-27-EB-*-*-* or B827EB*.
-func ParsePrefix(words string) (Identifier, error) {
-	if match := prefixForm.FindStringSubmatch(words); match != nil {
+func ParsePrefix(text string) (Identifier, error) {
+	if match := prefixForm.FindStringSubmatch(text); match != nil {
 		if octets, err := config.ParseHardware(match[1]); err == nil && len(octets) <= prefixLenMax {
 			return Identifier{IsPrefix: true, Value: string(octets)}, nil
 		}
 	}
 	return Identifier{}, fmt.Errorf("%.80q is not a vendor prefix: write 1 to %d pairs of hex digits and a *, "+
-		"as in b8:27:eb:*", words, prefixLenMax)
+		"as in b8:27:eb:*", text, prefixLenMax)
 }
 
 // comparison returns the part of a test that is true for id.
