@@ -79,8 +79,10 @@ PREFIX ?= /usr/local
 install: build
 	DESTDIR='$(DESTDIR)' ops/deploy/install '$(PREFIX)' bin build/man
 
-demo: build
-	@exec bin/port67d dev
+# The demo does not wait for dhcpctl, which is ready a few seconds later.
+demo:
+	GOGC=400 $(GO) build -v -o bin/ ./cmd/port67d
+	@GOGC=400 nice $(GO) build -o bin/ ./cmd/dhcpctl & exec bin/port67d dev
 
 run: packages-run build
 	$(GO) build -o build/demo ./test/lab/demo
