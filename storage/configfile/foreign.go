@@ -3,17 +3,24 @@ package configfile
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// foreignServers lists the servers whose configurations dhcpctl import accepts, each with a pattern that
-// recognizes its files.
-var foreignServers = []struct {
+// foreignServer is a server whose configurations dhcpctl import accepts, with a pattern that recognizes them.
+type foreignServer struct {
 	product, command string
 	text             *regexp.Regexp
-}{
+}
+
+// structuredServers have files in JSON or XML, which no other server could read.
+var structuredServers = []foreignServer{
 	{"Kea", "kea", regexp.MustCompile(`^\s*[\[{](?s:.*)"Dhcp[46]"\s*:`)},
 	{"a Windows DHCP server", "microsoft", regexp.MustCompile(`(?i)^\s*<(?s:.*)<DHCPServer\b`)},
+}
+
+// foreignServers adds the servers whose files can only be guessed from a typical line.
+var foreignServers = slices.Concat(structuredServers, []foreignServer{
 	{"ISC dhcpd", "isc", regexp.MustCompile(`(?m)^\s*(?:` +
 		`subnet\s+\S+\s+netmask\s|` +
 		`(?:shared-network|host|group|class|pool)\b[^:;{]*\{|` +
@@ -26,7 +33,7 @@ var foreignServers = []struct {
 		`(?:dhcp-[a-z-]+|interface|listen-address|conf-dir|conf-file|domain|server|address)=\S|` +
 		`(?:enable-tftp|tftp-root|pxe-[a-z-]+)=\S|` +
 		`(?:domain-needed|bogus-priv|expand-hosts|no-resolv|bind-interfaces)\s*$)`)},
-}
+})
 
 // recognizedLen is the size of the beginning by which a file is recognized. The patterns are slow.
 const recognizedLen = 1 << 20
@@ -45,10 +52,17 @@ func Foreign(text string) (product, command string) {
 }
 
 // Recognize is Foreign, but returns only the subcommand of dhcpctl import, such as kea.
-func Recognize(text string) (product, subcommand string) {
+func Recognize(text string) (product, subcommand string) { return recognize(text, foreignServers) }
+
+// RecognizeStructured is Recognize for the files that leave no doubt. It is quick for all other files.
+func RecognizeStructured(text string) (product, subcommand string) {
+	return recognize(text, structuredServers)
+}
+
+func recognize(text string, servers []foreignServer) (product, subcommand string) {
 	text = text[:min(len(text), recognizedLen)]
 	body := strings.TrimPrefix(text, commentsAhead.FindString(text))
-	for _, s := range foreignServers {
+	for _, s := range servers {
 		if s.text.MatchString(body) {
 			return s.product, s.command
 		}

@@ -214,12 +214,16 @@ func (k *importJob) convertConfig() error {
 	if err != nil {
 		return err
 	}
+	text, _ := textfile.Lenient(b) // The importer reports a file that is not text.
+	if whose := k.describeOtherServer(configfile.RecognizeStructured(text)); whose != "" {
+		return fmt.Errorf("%s: %s", k.config, whose)
+	}
 	in, err := k.translate(k.config, b)
 	if refusal := k.files.Refusal(); refusal != nil {
 		return refusal
 	}
 	if err != nil {
-		if whose := k.wrongServerHint(b); whose != "" {
+		if whose := k.wrongServerHint(b, text); whose != "" {
 			return fmt.Errorf("%s: %s (%w)", k.config, whose, err)
 		}
 		return err
@@ -227,7 +231,7 @@ func (k *importJob) convertConfig() error {
 	checkBootFolder(in)
 	k.report = in.Report
 	if k.nothing = checkNotEmpty(k.config, in.Config, &k.report); k.nothing != nil {
-		if whose := k.wrongServerHint(b); whose != "" {
+		if whose := k.wrongServerHint(b, text); whose != "" {
 			k.nothing = fmt.Errorf("%s: %s", k.config, whose)
 		}
 	}
@@ -272,16 +276,23 @@ func (k *importJob) checkLength() error {
 
 // wrongServerHint returns a message if the file is the configuration of a different server, with the command
 // to use instead. It returns "" if the file may belong to the server that the user named.
-func (k *importJob) wrongServerHint(file []byte) string {
-	text, _ := textfile.Lenient(file) // The importer reports a file that is not text.
-	product, command := configfile.Recognize(text)
-	if command != "" && command != k.command {
-		return "a configuration of " + product + ": import it with dhcpctl import " + command + " FILE"
+func (k *importJob) wrongServerHint(file []byte, text string) string {
+	if whose := k.describeOtherServer(configfile.Recognize(text)); whose != "" {
+		return whose
 	}
 	if c, problems := configfile.Decode(k.config, file); len(problems) == 0 && len(c.Subnets) > 0 {
 		return "this is already a Port67 configuration: apply it with dhcpctl config apply FILE"
 	}
 	return ""
+}
+
+// describeOtherServer returns the hint for a recognized file, or "" if it belongs to the server that the user
+// named.
+func (k *importJob) describeOtherServer(product, command string) string {
+	if command == "" || command == k.command {
+		return ""
+	}
+	return "a configuration of " + product + ": import it with dhcpctl import " + command + " FILE"
 }
 
 // readWholeFile returns a readLeases function that reads the whole file into memory.
