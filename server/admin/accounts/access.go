@@ -115,7 +115,7 @@ func (s *Service) check(ctx context.Context, name, password string, a access.Acc
 	if !right || a.Disabled {
 		s.denied()
 		s.Log.WarnContext(ctx, "admin login refused", "source", source)
-		return &api.CallError{Code: codes.Unauthenticated, Text: "name or password is wrong"}
+		return api.ErrReason(codes.Unauthenticated, api.ReasonPassword, "name or password is wrong")
 	}
 	s.throttle.Right(name, source)
 	if s.waitingCredentials().HasPassword(&a) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
@@ -97,7 +98,11 @@ func TestLogin_TheSameAnswerForAll(t *testing.T) {
 	for name, pass := range map[string]string{"ada": "wrong", "bert": admintest.Password, "carl": admintest.Password} {
 		_, err := adminv1.NewAccessServiceClient(conn).Login(admintest.Deadline(t),
 			&adminv1.LoginRequest{Name: name, Password: pass})
-		texts = append(texts, admintest.WantCode(t, err, codes.Unauthenticated).Message())
+		s := admintest.WantCode(t, err, codes.Unauthenticated)
+		texts = append(texts, s.Message())
+		if got := admintest.Detail[*errdetails.ErrorInfo](s).GetReason(); got != "WRONG_PASSWORD" {
+			t.Errorf("%s: got the reason %q, want WRONG_PASSWORD, which the console looks for", name, got)
+		}
 	}
 	if texts[0] != texts[1] || texts[1] != texts[2] {
 		t.Errorf("different answers: %q", texts)

@@ -28,6 +28,7 @@ const (
 	ReasonRefused    = "REFUSED"
 	ReasonStopping   = "STOPPING"
 	ReasonIdle       = "IDLE"
+	ReasonPassword   = "WRONG_PASSWORD"
 	ReasonDomain     = "port67"
 )
 
@@ -141,7 +142,7 @@ func ErrState(kind, subject, text string) error {
 	}}
 }
 
-// ErrReason returns an error with an ErrorInfo reason, for a valid request that cannot be served now.
+// ErrReason returns an error with an ErrorInfo reason, by which programs recognise the error.
 func ErrReason(code codes.Code, reason, text string) error {
 	return &CallError{Code: code, Text: text, Details: []protoadapt.MessageV1{
 		&errdetails.ErrorInfo{Reason: reason, Domain: ReasonDomain},

@@ -1,5 +1,5 @@
 // The accounts page for administrators, and the dialog in which users change their own password.
-import { all, hasStatus, isBelow, may, me, query, wrong } from "./api.js";
+import { all, hasReason, isBelow, may, me, query, wrong } from "./api.js";
 import { ask } from "./dialog.js";
 import { el, field, listed, word } from "./dom.js";
 import { menu } from "./menu.js";
@@ -192,7 +192,7 @@ export function ownPassword() {
     try {
       await send.post("/v1/password", { current_password: current, password });
     } catch (e) {
-      const mistyped = hasStatus(e, 401) && e.message.includes("password is wrong");
+      const mistyped = hasReason(e, "WRONG_PASSWORD");
       throw mistyped ? wrong("current", "This is not your current password. Nothing was changed.") : e;
     }
     return "Your password was changed. Log in with the new password.";

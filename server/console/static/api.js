@@ -59,6 +59,12 @@ function complaintOf({ field, description }) {
 export const hasStatus = (e, status) => e instanceof Refused && e.status === status;
 
 /**
+ * hasReason reports whether the node has refused a request for a reason, such as NO_QUORUM.
+ * @type {(e: unknown, reason: string) => boolean}
+ */
+export const hasReason = (e, reason) => e instanceof Refused && e.details.some((d) => d.reason === reason);
+
+/**
  * wrong returns a Refused for a field that a form rejects before sending anything.
  * @type {(field: string, description: string) => Refused}
  */
@@ -68,7 +74,10 @@ export const wrong = (field, description) =>
 /** Unanswered is the error of a request that has changed nothing, because the node is not responding. */
 export class Unanswered extends Error {
   constructor(effect = "") {
-    super(`This node is not responding${effect}. Try again, or open the console of another node.`);
+    const problem = `This node is not responding${effect}.`;
+    super(`${problem} Try again, or open the console of another node.`);
+    /** problem is the message without its advice. */
+    this.problem = problem;
   }
 }
 

@@ -1,6 +1,6 @@
 // The notice above every page while the node has no quorum, or the login is a read-only view, and the
 // notice about data that cannot be renewed.
-import { cluster, me, Refused } from "./api.js";
+import { cluster, me, Refused, Unanswered } from "./api.js";
 import { el, fill, span, write } from "./dom.js";
 import { doubts } from "./refresh.js";
 import { when } from "./times.js";
@@ -50,11 +50,8 @@ export function showDoubts() {
   const old =
     since && `The grey data is from ${when(since, true)}, ${span((Date.now() - since) / 1000)} ago.`;
   const missing = !all[0].since && "Some data could not be loaded.";
-  write(reason,
-    error.message
-      .replace(/ Try again,.*/, "")
-      .replace(/^./, (c) => c.toUpperCase())
-      .replace(/\.?$/, "."));
+  const problem = error instanceof Unanswered ? error.problem : error.message;
+  write(reason, problem.replace(/^./, (c) => c.toUpperCase()).replace(/\.?$/, "."));
   write(age, [old, missing, "The page keeps trying."].filter(Boolean).join(" "));
   /** @type {Message[]} */
   const nodes = cluster.status?.nodes ?? [];

@@ -1,7 +1,7 @@
 // The state of the cluster in the top bar. It also notices the end of an outage, and of the login.
 // No other request ends the login, because the status 401 may also mean a wrong password.
 import { criticalOf } from "./alarms.js";
-import { cluster, get, hasStatus, me, Refused, Unanswered } from "./api.js";
+import { cluster, get, hasReason, hasStatus, me, Refused, Unanswered } from "./api.js";
 import { followMembers } from "./blocked.js";
 import { el, fill, many, quorumClass, write } from "./dom.js";
 import { noticeOf, showNotice } from "./notice.js";
@@ -62,8 +62,7 @@ export function keepTopBar(left, { expired, loginChanged, rightsChanged }) {
       return true;
     }
     margin.className = "bad";
-    const noQuorum = error instanceof Refused && error.details.some((d) => d.reason === "NO_QUORUM");
-    write(margin, noQuorum ? "no quorum" : "this node is not responding");
+    write(margin, hasReason(error, "NO_QUORUM") ? "no quorum" : "this node is not responding");
     showNotice();
     if (condition === "silent") return true;
     condition = "silent";

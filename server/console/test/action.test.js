@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { run, Sender } from "../static/action.js";
+import { hasReason } from "../static/api.js";
 import { keep } from "../static/refresh.js";
 import { after, fakeNode, never, pass, refusal } from "./fakes.js";
 
@@ -62,6 +63,20 @@ test("a lost answer is an unknown outcome", async () => {
   for (const lose of [broken, () => new Response("bad gateway", { status: 502 }), never]) {
     const changes = fakeNode(({ method }) => (method === "POST" ? lose() : changes.length ? broken() : {}));
     assert.match(await ending(change), /^Outcome unknown/);
+  }
+});
+
+test("a refusal is recognised by its reason, whatever its words", async () => {
+  for (const { message, details, want } of [
+    { message: "these words are new", details: [{}, { reason: "WRONG_PASSWORD" }], want: true },
+    { message: "name or password is wrong", details: [{ reason: "REFUSED" }], want: false },
+    { message: "name or password is wrong", details: [], want: false },
+  ]) {
+    fakeNode(({ method }) => (method === "POST" ? Response.json({ message, details }, { status: 401 }) : {}));
+    const outcome = run(change, new Sender());
+    await pass(1000);
+    const { error } = await outcome;
+    assert.deepEqual([error?.message, hasReason(error, "WRONG_PASSWORD")], [message, want]);
   }
 });
 
