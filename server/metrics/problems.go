@@ -10,6 +10,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
+	"port67/server/admin/alarms/alarmid"
 )
 
 // subjectsMax is the maximum number of alarms of one kind and severity that have their subject as a label.
@@ -84,12 +85,12 @@ func oldestFirst(a, b *adminv1.Alarm) int {
 // node of an alarm may be down, unless the alert needs the labels of that node's target.
 func (c *problems) concernsNode(a *adminv1.Alarm, alarms []*adminv1.Alarm) bool {
 	switch a.GetKind() {
-	case "disk_full", "disk_low", "offers_untaken", "interface_unserved", "boot_files_missing",
-		"certificate_expires":
+	case alarmid.DiskFull, alarmid.DiskLow, alarmid.OffersUntaken, alarmid.InterfaceUnserved,
+		alarmid.BootFilesMissing, alarmid.CertificateExpires:
 		return a.GetNode() == "" || a.GetNode() == c.node
-	case "disks_full":
+	case alarmid.DisksFull:
 		return slices.ContainsFunc(alarms, func(disk *adminv1.Alarm) bool {
-			return disk.GetKind() == "disk_full" && disk.GetNode() == c.node
+			return disk.GetKind() == alarmid.DiskFull && disk.GetNode() == c.node
 		})
 	}
 	return true
@@ -98,16 +99,13 @@ func (c *problems) concernsNode(a *adminv1.Alarm, alarms []*adminv1.Alarm) bool 
 // interfacesOf returns the values of the label interface for a: the interfaces on which this node sees a
 // foreign server, the interface that it does not serve, or else one empty name.
 func (c *problems) interfacesOf(a *adminv1.Alarm) (names []string) {
-	if a.GetKind() == "foreign_server" && c.foreign != nil {
+	if a.GetKind() == alarmid.ForeignServer && c.foreign != nil {
 		for _, f := range c.foreign() {
-			if a.GetSubject() == "DHCP server "+f.Addr.String() {
+			if a.GetSubject() == alarmid.ServerSubject(f.Addr) {
 				names = append(names, f.Interface)
 			}
 		}
 		return names
 	}
-	if name, ok := strings.CutPrefix(a.GetSubject(), "interface "); ok {
-		return []string{strings.TrimSuffix(name, " of "+c.node)}
-	}
-	return []string{""}
+	return []string{alarmid.InterfaceIn(a.GetSubject(), a.GetNode())}
 }

@@ -11,6 +11,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
+	"port67/server/admin/alarms/alarmid"
 )
 
 func TestProblemDetails(t *testing.T) {
@@ -64,6 +65,32 @@ func TestProblemDetails_Subjects(t *testing.T) {
 	} {
 		if got := selected(t, m, `port67_problem_details{subject=~"`+subject+`"}`); len(got) != want {
 			t.Errorf("%s: got %q, want %d series", subject, got, want)
+		}
+	}
+}
+
+// The label interface does not depend on the texts for people, even if they mention another interface.
+func TestProblemDetails_Reworded(t *testing.T) {
+	seen := []server.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0"}}
+	for _, text := range []string{"", "interface eth9 of n1", "DHCP server 10.68.0.9"} {
+		for name, a := range map[string]*adminv1.Alarm{
+			"eth0": {Kind: alarmid.ForeignServer, Subject: alarmid.ServerSubject(seen[0].Addr)},
+			"eth1": {Kind: alarmid.InterfaceUnserved, Subject: alarmid.InterfaceSubject("eth1", "n1"), Node: "n1"},
+			"eth2": {Kind: "link_deserted", Subject: alarmid.InterfaceSubject("eth2", "")},
+			"":     {Kind: alarmid.InterfaceUnserved, Subject: alarmid.InterfaceSubject("", "n1"), Node: "n1"},
+		} {
+			a.Title = text
+			a.Text = text
+			a.Details = text
+			a.Remedy = text
+			m := New(Options{
+				Node:     "n1",
+				Problems: func() []*adminv1.Alarm { return []*adminv1.Alarm{a} },
+				Foreign:  func() []server.ForeignServer { return seen },
+			})
+			if got := selected(t, m, `port67_problem_details{interface="`+name+`"}`); len(got) != 1 {
+				t.Errorf("%s with the text %q: got %q, want one series for %q", a.GetSubject(), text, got, name)
+			}
 		}
 	}
 }

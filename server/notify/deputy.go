@@ -9,13 +9,12 @@ import (
 
 	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/storage"
 	"port67/storage/config"
 )
 
 const (
-	// quorumSubject is the subject of the alarm about a lost quorum.
-	quorumSubject = "quorum"
 	// deputyAfter is the time for which the quorum must be lost before a deputy says so. A node that has just
 	// started, or was paused, finds the other nodes sooner.
 	deputyAfter = 5 * time.Second
@@ -29,7 +28,7 @@ const (
 // there is no leader to do so. The deputy is the first running node that is not a witness.
 func (n *Notifier) lostQuorum() *adminv1.Alarm {
 	source := n.opt.Events
-	a := source.Alarm(quorumSubject)
+	a := source.Alarm(alarmid.QuorumSubject)
 	if a == nil || a.GetMute() != nil || a.GetAge().AsDuration() < deputyAfter {
 		return nil
 	}
@@ -37,7 +36,8 @@ func (n *Notifier) lostQuorum() *adminv1.Alarm {
 	n.opt.Reader.Read(func(v storage.View) { nodes = slices.Clone(v.Nodes()) })
 	for i := range nodes {
 		m := &nodes[i]
-		if m.Removed || m.Witness || source.Alarm("node "+m.Name).GetKind() == "node_not_responding" {
+		absent := source.Alarm(alarmid.NodeSubject(m.Name)).GetKind() == alarmid.NodeNotResponding
+		if m.Removed || m.Witness || absent {
 			continue
 		}
 		if !slices.Contains(a.GetSeenBy(), m.Name) {
@@ -65,7 +65,7 @@ func (n *Notifier) deputise(ctx context.Context, a *adminv1.Alarm, deliveries *s
 			}
 		})
 	}
-	for wallclock.Wait(ctx, lookEvery) && n.opt.Events.Alarms()[quorumSubject] != "" {
+	for wallclock.Wait(ctx, lookEvery) && n.opt.Events.Alarms()[alarmid.QuorumSubject] != "" {
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -202,7 +203,7 @@ func (q *queue) alarm(skip int) bool {
 	var news []item
 	q.alarmsAt = time.Now().Add(alarmEvery)
 	active := q.opt.Events.Alarms()
-	own := "receiver " + q.spec.Name // A receiver does not get the alarm about its own failure.
+	own := alarmid.ReceiverSubject(q.spec.Name) // A receiver does not get the alarm about its own failure.
 	for _, subject := range slices.Sorted(maps.Keys(q.known)) {
 		if _, stands := active[subject]; !stands {
 			a := q.known[subject]

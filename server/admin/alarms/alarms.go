@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/config"
@@ -48,7 +49,7 @@ func (ev *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, activ
 	e := Exchanges{Listener: ev.Exchanges().Listener}
 	for _, i := range append(Impairments(ev.Backend, e), outlook.Impairments()...) {
 		a := i.alarm
-		if kindOf(a) == callsFail && kindOf(alarms["node "+a.GetNode()]) == nodeNotResponding {
+		if kindOf(a) == callsFail && kindOf(alarms[alarmid.NodeSubject(a.GetNode())]) == nodeNotResponding {
 			continue // A frozen node is one problem.
 		}
 		// A text with a measurement stays as it was raised, because each new value would raise the alarm again.
@@ -76,7 +77,7 @@ func (ev *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 		if hasLost(st) {
 			details = "this node has lost the quorum"
 		}
-		a := quorumLost.of("", &Alarm{Subject: "quorum", Text: quorumMargin(*st), Details: details})
+		a := quorumLost.of("", &Alarm{Subject: alarmid.QuorumSubject, Text: quorumMargin(*st), Details: details})
 		if remedy := remedyWithoutQuorum(st); remedy != "" {
 			a.Remedy = remedy
 		} else if CanTakeOver(st) {
@@ -195,7 +196,7 @@ func addMembers(alarms raised, st *membership.Status) {
 		}
 		n, kind := nodeOf(m, st.Self), nodeTrouble
 		a := &Alarm{
-			Subject: "node " + n.GetName(), Text: m.Trouble, Node: n.GetName(),
+			Subject: alarmid.NodeSubject(n.GetName()), Text: m.Trouble, Node: n.GetName(),
 			Remedy:  checks.NodeRemedy(n, st.FailureTolerance >= 0),
 			Details: "node " + n.GetName() + " does not serve: " + m.Trouble,
 		}

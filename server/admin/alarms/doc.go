@@ -4,7 +4,8 @@
 //
 // kinds.go has the table of all kinds, and order.go says which kind explains another. evaluator.go evaluates
 // the alarms that all nodes derive (alarms.go, arbiter.go), and those that only one node can see
-// (machine.go, unserved.go). mute.go applies the mutes, and history.go remembers past alarms.
+// (machine.go, unserved.go). mute.go applies the mutes, and history.go remembers past alarms. Package
+// alarmid has the kinds and the subjects that other code looks for.
 //
 // # The age of an alarm
 //

@@ -14,6 +14,7 @@ import (
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/admin/localstore"
 	"port67/storage/membership"
 )
@@ -35,8 +36,8 @@ const (
 	// These suffixes keep the planned stops of a node apart from its failures, and the harmless periods of a
 	// pool or a link apart from its outages.
 	plannedSuffix, mildSuffix = " (planned)", " (not critical)"
-	// The kinds that only the history has.
-	leaderChanged, allStopped = "leader_changed", "all_stopped"
+	// allStopped is a kind that only the history has.
+	allStopped = "all_stopped"
 )
 
 // diary writes what this node sees into the memory of the nodes. It is guarded by alarms.mu.
@@ -261,8 +262,8 @@ func (ev *Evaluator) History(ctx context.Context, since time.Time) (out []*admin
 		}
 		n = &localstore.Note{Start: n.GetStart(), End: n.GetStart(), SeenBy: n.GetSeenBy(), Key: n.GetKey()}
 		out = append(out, entryOf(n, &Alarm{
-			Kind: leaderChanged, Subject: "leader", Title: "Node " + name + " became the leader", Node: name,
-			Text: text, Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE,
+			Kind: alarmid.LeaderChanged, Subject: "leader", Title: "Node " + name + " became the leader",
+			Node: name, Text: text, Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE,
 		}))
 	}
 	for running := ev.Memory.List(runningKey); len(running) > 1; running = running[1:] {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/admin/api"
 	"port67/server/diag/waiting"
 	"port67/storage"
@@ -152,7 +153,8 @@ func failedDeliveries(b api.Backend) (out []Impairment) {
 		}
 		if r.Why != "" && (r.Stopped || time.Since(b.Cluster.Wall(r.Since)) > zoneTroubleMin) {
 			out = append(out, impaired(ImpairedReceiver, receiverFailing.of(r.Name, &Alarm{
-				Subject: "receiver " + r.Name, Text: "it gets no events: " + r.Why, Remedy: remedy + r.Name,
+				Subject: alarmid.ReceiverSubject(r.Name), Text: "it gets no events: " + r.Why,
+				Remedy:   remedy + r.Name,
 				Receiver: r.Name, Age: knownAge(ageOf(b, r.Since)),
 			})))
 		}
@@ -222,7 +224,7 @@ func unservedSubnets(v storage.View, members []membership.Member) []Impairment {
 	for _, s := range subnets {
 		if nodes := absent[s.Link]; len(nodes) > 0 && !served[s.Link] && waiting.GivesAddresses(v, s.Link) {
 			i := impaired(ImpairedSubnet, linkDeserted.of(subnetName(s), &Alarm{
-				Subject: "subnet " + s.Prefix.String(), Subnet: s.Home().Prefix.String(), Node: nodes[0],
+				Subject: alarmid.SubnetSubject(s.Prefix.String()), Subnet: s.Home().Prefix.String(), Node: nodes[0],
 				Text: "no node serves its link: only " + strings.Join(nodes, ", ") + " had an address there",
 			}))
 			i.Subnet = s.Prefix.String()

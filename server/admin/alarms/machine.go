@@ -15,6 +15,7 @@ import (
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/config"
@@ -43,13 +44,8 @@ func (ev *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 		}
 	}
 	ev.addUnserved(alarms, reports)
-	for _, i := range ev.BootImpairments() {
+	for _, i := range slices.Concat(ev.BootImpairments(), ev.OmittedOptions()) {
 		alarms.add(i.alarm)
-	}
-	for _, o := range ev.OmittedOptions() {
-		alarms.add(optionOmitted.of(strings.TrimPrefix(o.GetSubject(), "option "), &Alarm{
-			Subject: o.GetSubject(), Text: "did not fit into replies", Details: o.GetSubject() + " " + o.GetText(),
-		}))
 	}
 	ev.addForeign(alarms, self)
 	ev.addDisk(alarms, st, self)
@@ -88,7 +84,7 @@ func (ev *Evaluator) addOutputs(alarms raised, self string) {
 func (ev *Evaluator) addForeign(alarms raised, self string) {
 	for _, f := range ev.foreignServers() {
 		a := &Alarm{
-			Subject: "DHCP server " + f.Addr.String(), Node: self,
+			Subject: alarmid.ServerSubject(f.Addr), Node: self,
 			Text: "not part of this cluster, and not in known-servers",
 		}
 		where := fmt.Sprintf("the DHCP server %v (%s) on %s", f.Addr,
@@ -157,7 +153,7 @@ func (ev *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *admi
 			continue
 		}
 		alarms.add(interfaceUnserved.of(i.GetName()+" of "+self, &Alarm{
-			Subject: "interface " + i.GetName() + " of " + self, Node: self,
+			Subject: alarmid.InterfaceSubject(i.GetName(), self), Node: self,
 			Text:    "its clients are not served: " + i.GetTrouble(),
 			Details: "node " + self + " does not serve clients on " + i.GetName() + ": " + i.GetTrouble(),
 		}))
@@ -172,7 +168,7 @@ func (ev *Evaluator) addInterfaces(alarms raised, st *membership.Status, x *admi
 		faults = append(faults, checks.Interface(self, i, subnets)...)
 	}
 	faults = append(faults, checks.IPv6(subnets, nodes, x)...)
-	a := alarmAbout("interfaces of "+self, self, faults)
+	a := alarmAbout(alarmid.InterfaceSubject("", self), self, faults)
 	if slices.ContainsFunc(faults, func(f checks.Fault) bool { return f.Broken }) {
 		alarms.add(interfaceUnserved.of("of node "+self, a))
 	} else if len(faults) > 0 {
@@ -242,13 +238,14 @@ func addDesertedInterfaces(alarms raised, st *membership.Status) {
 	}
 	count := map[string]int{}
 	for _, a := range slices.SortedFunc(maps.Values(alarms), byUrgency) {
-		name := strings.TrimSuffix(a.GetSubject(), " of "+a.GetNode())
 		if kindOf(a) != interfaceUnserved {
 			continue
 		}
-		if count[name]++; count[name] == running && st.FailureTolerance >= 0 { // Otherwise others may run.
-			alarms.add(linkDeserted.of("its "+name, &Alarm{
-				Subject: name, Text: "the clients there get no answer from any node", Remedy: a.GetRemedy(),
+		subject := alarmid.InterfaceSubject(alarmid.InterfaceIn(a.GetSubject(), a.GetNode()), "")
+		count[subject]++
+		if count[subject] == running && st.FailureTolerance >= 0 { // Otherwise others may run.
+			alarms.add(linkDeserted.of("its "+subject, &Alarm{
+				Subject: subject, Text: "the clients there get no answer from any node", Remedy: a.GetRemedy(),
 			}))
 		}
 	}

@@ -3,13 +3,13 @@ package alarms
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/admin/localstore"
 	"port67/storage/membership"
 )
@@ -32,7 +32,7 @@ func (ev *Evaluator) NewMute(a *Alarm) *Mute {
 		m.Kind, m.Severity = earlier.GetKind(), earlier.GetSeverity()
 	}
 	for _, n := range NodesOf(ev.Cluster.Status()) {
-		if n.GetName() == a.GetNode() && strings.HasSuffix(a.GetSubject(), " "+n.GetName()) {
+		if n.GetName() == a.GetNode() && alarmid.NamesNode(a.GetSubject(), n.GetName()) {
 			m.NodeId = n.GetId()
 		}
 	}
@@ -82,21 +82,13 @@ func covered(m *Mute, alarms raised) *Alarm {
 	case kindOf(a) == offersUntaken:
 		return a
 	}
+	link := alarmid.LinkIn(m.GetSubject())
 	for subject, other := range alarms {
-		if k := kindOf(other); (k == offersLost || k == devicesStuck) && linkIn(subject) == linkIn(m.GetSubject()) {
+		if k := kindOf(other); (k == offersLost || k == devicesStuck) && alarmid.LinkIn(subject) == link {
 			return other
 		}
 	}
 	return nil
-}
-
-// linkIn returns the link in a subject of segmentAlarm.
-func linkIn(subject string) string {
-	link, direct := strings.CutPrefix(subject, "link ")
-	if !direct {
-		_, link, _ = strings.Cut(subject, " for ")
-	}
-	return link
 }
 
 // applyMutes marks the muted alarms, and their consequences unless these are more severe. It ends the mutes

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 
-	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/storage"
 )
@@ -14,7 +13,7 @@ const OmissionRemedy = "shorten the option, restrict other options to the classe
 	"or let the client allow larger replies (option 57)"
 
 // OmittedOptions describes the options that did not fit into replies of this node, one entry per option.
-func (ev *Evaluator) OmittedOptions() (out []*adminv1.Impairment) {
+func (ev *Evaluator) OmittedOptions() (out []Impairment) {
 	var first []server.Omission
 	var replies, links [256]uint64
 	for _, o := range ev.Omissions() {
@@ -29,11 +28,12 @@ func (ev *Evaluator) OmittedOptions() (out []*adminv1.Impairment) {
 		if links[o.Code] > 1 {
 			where += fmt.Sprintf(" and %d more", links[o.Code]-1)
 		}
-		out = append(out, &adminv1.Impairment{
-			Kind: "option", Subject: "option " + name, Remedy: OmissionRemedy,
-			Text: fmt.Sprintf("did not fit into replies in %s (%d in all), such as the %d octets for %s", where,
-				replies[o.Code], o.Size, o.Client),
-		})
+		a := optionOmitted.of(name, &Alarm{Subject: "option " + name, Text: "did not fit into replies"})
+		i := impaired("option", a)
+		i.Text += fmt.Sprintf(" in %s (%d in all), such as the %d octets for %s", where, replies[o.Code], o.Size,
+			o.Client)
+		a.Details = i.Subject + " " + i.Text
+		out = append(out, i)
 	}
 	return out
 }

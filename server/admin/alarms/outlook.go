@@ -10,6 +10,7 @@ import (
 
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/coverage"
 	"port67/server/diag/waiting"
@@ -254,12 +255,10 @@ func (o *Outlook) Impairments() (out []Impairment) {
 
 // segmentAlarm begins an alarm about a segment.
 func segmentAlarm(g *coverage.Segment) *Alarm {
-	subnets := some(SubnetsOn(g.Link))
-	a := &Alarm{Subject: "link " + subnets, Subnet: g.Link.Subnets[0].Home().Prefix.String()}
-	if len(g.Relays) > 0 {
-		a.Subject = "relay agent " + some(FormatRelays(g)) + " for " + subnets
+	return &Alarm{
+		Subject: alarmid.SegmentSubject(some(SubnetsOn(g.Link)), some(FormatRelays(g))),
+		Subnet:  g.Link.Subnets[0].Home().Prefix.String(),
 	}
-	return a
 }
 
 // ImpairmentOf describes a segment that gets no answer, or depends on one node or room. Otherwise it has no

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/config"
@@ -110,7 +111,8 @@ func isPartial(s *shortage.Shortage, p *config.CompiledPool) bool {
 func poolSubject(s *shortage.Shortage, p *config.CompiledPool) (subject, name string) {
 	home := p.Subnet.Home()
 	if isPartial(s, p) {
-		return "pool " + p.Range.String(), cmp.Or(p.Name, p.Range.String()) + " of " + subnetName(home)
+		addresses := p.Range.String()
+		return alarmid.PoolSubject(addresses), cmp.Or(p.Name, addresses) + " of " + subnetName(home)
 	}
-	return "subnet " + home.Prefix.String(), subnetName(home)
+	return alarmid.SubnetSubject(home.Prefix.String()), subnetName(home)
 }

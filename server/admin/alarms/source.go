@@ -82,6 +82,8 @@ func SourceReports(b api.Backend) (out []SourceReport) {
 	return out
 }
 
+// unfinished ends a trouble that the log stores, and by which all releases recognise a table that was
+// begun. So the words never change.
 const unfinished = " and has not finished it"
 
 // Unfinished returns the trouble of a source while a node applies a table of that many bytes.

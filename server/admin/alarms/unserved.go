@@ -15,6 +15,7 @@ import (
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/waiting"
 	"port67/storage"
@@ -363,7 +364,7 @@ func (ev *Evaluator) addUnserved(alarms raised, reports []unservedReport) {
 			}
 			name := r.place()
 			if r.Outcome == outcome.OtherServer {
-				a.Subject = "DHCP server " + r.Addr.String()
+				a.Subject = alarmid.ServerSubject(r.Addr)
 			} else if len(r.Subnets) > 0 && !r.Addr.IsValid() {
 				name = some(SubnetsOn(r.Subnets[0].Link))
 			}
@@ -457,7 +458,8 @@ func severityFor(g waiting.Group) adminv1.AlarmSeverity {
 func (r raised) weigh(victims map[waiting.Cause]waiting.Group) {
 	for cause, g := range victims {
 		a := r[linkSubject(cmp.Or(cause.Link, cause.Addr.String()), cause.Outcome)]
-		if full := r["subnet "+cause.Link]; cause.Outcome == outcome.Exhausted && kindOf(full) == subnetFull {
+		full := r[alarmid.SubnetSubject(cause.Link)]
+		if cause.Outcome == outcome.Exhausted && kindOf(full) == subnetFull {
 			a = full
 		}
 		if a != nil && !cause.Prefixes {

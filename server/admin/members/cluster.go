@@ -222,7 +222,8 @@ func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeReque
 	}
 	resp = s.Describe()
 	resp.UnservedClients = alarms.UnservedClientsOf(s.Evaluator.UnservedReports())
-	resp.OmittedOptions, resp.Boot = s.Evaluator.OmittedOptions(), s.Evaluator.BootFolder()
+	resp.OmittedOptions = alarms.ImpairmentsOf(s.Evaluator.OmittedOptions())
+	resp.Boot = s.Evaluator.BootFolder()
 	resp.RefusedValues = append(s.Evaluator.RefusedValues(), reservations.Findings(s.Cluster.Read)...)
 	resp.ReplacingAuthority = len(s.authorities()) > 1
 	x, err := s.Examine()

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 )
 
 // Verdict is the severity of a Finding.
@@ -147,7 +148,7 @@ func (f *Facts) findingOf(a *adminv1.Alarm) Finding {
 	} else if a.GetSeverity() >= adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL {
 		x.Verdict = Problem
 	}
-	if a.GetKind() == "quorum_lost" {
+	if a.GetKind() == alarmid.QuorumLost {
 		x.Remedy = cmp.Or(WayBack(f.Status), x.Remedy)
 	}
 	return x
