@@ -24,6 +24,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/admin/localstore"
+	"port67/server/fanout"
 	"port67/storage"
 	"port67/storage/membership"
 )
@@ -127,34 +128,28 @@ func (r *Recorder) add(s *peerv1.ActivitySample) {
 // copyFromPeers asks all running nodes at the same time. A node that does not reply is asked again in the
 // next period, for all samples since its last reply.
 func (r *Recorder) copyFromPeers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, period-2*settle)
-	defer cancel()
-	var calls sync.WaitGroup
-	for _, m := range r.Cluster.Status().Members {
-		id := m.Node.ID
-		if !m.Alive || m.Node.Removed || id == r.Cluster.Self() {
-			continue
-		}
-		calls.Go(func() {
-			r.mu.Lock()
-			since := r.peers[id].latest - overlap
-			r.mu.Unlock()
-			reply, err := r.Ask(ctx, id, &peerv1.ReportRequest{Kind: peerv1.ReportRequest_ACTIVITY, Since: since})
-			if err != nil {
-				return
-			}
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			for _, s := range reply.GetSamples() {
-				r.add(s)
-			}
-			r.peers[id] = peer{reply.GetLatest(), r.latest, reply.GetWaiting()}
-		})
-	}
-	calls.Wait()
+	fanout.Ask(ctx, fanout.Peers(new(r.Cluster.Status())), period-2*settle, r.copyFrom)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.complete = r.latest
+}
+
+// copyFrom adds the samples that one node has got since its last reply.
+func (r *Recorder) copyFrom(ctx context.Context, id storage.NodeID) error {
+	r.mu.Lock()
+	since := r.peers[id].latest - overlap
+	r.mu.Unlock()
+	reply, err := r.Ask(ctx, id, &peerv1.ReportRequest{Kind: peerv1.ReportRequest_ACTIVITY, Since: since})
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range reply.GetSamples() {
+		r.add(s)
+	}
+	r.peers[id] = peer{reply.GetLatest(), r.latest, reply.GetWaiting()}
+	return nil
 }
 
 // Report returns the samples of all nodes from a period on, for another node.

@@ -29,6 +29,7 @@ type member struct {
 func (m member) Self() storage.NodeID { return m.id }
 
 func (m member) Status() (st membership.Status) {
+	st.Self = m.id
 	for id := range m.running {
 		st.Members = append(st.Members, membership.Member{Node: storage.Node{ID: id}, Alive: true})
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/waiting"
+	"port67/server/fanout"
 	"port67/storage"
 	"port67/storage/membership"
 )
@@ -43,25 +43,19 @@ type AskNode func(context.Context, storage.NodeID) (NodeReport, error)
 
 // All asks the other running members at the same time. The report of a member that gives no answer is nil.
 func (ask AskNode) All(ctx context.Context, st *membership.Status) map[storage.NodeID]*NodeReport {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-	reports := map[storage.NodeID]*NodeReport{}
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	for i := range st.Members {
-		if m := &st.Members[i]; m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
-			calls.Go(func() {
-				report, err := ask(ctx, m.Node.ID)
-				report.arrived = time.Now()
-				mu.Lock()
-				defer mu.Unlock()
-				if reports[m.Node.ID] = &report; err != nil {
-					reports[m.Node.ID] = nil
-				}
-			})
+	peers := fanout.Peers(st)
+	replies := fanout.Ask(ctx, peers, reportTimeout, func(ctx context.Context, id storage.NodeID) *NodeReport {
+		report, err := ask(ctx, id)
+		if err != nil {
+			return nil
 		}
+		report.arrived = time.Now()
+		return &report
+	})
+	reports := map[storage.NodeID]*NodeReport{}
+	for i, id := range peers {
+		reports[id] = replies[i]
 	}
-	calls.Wait()
 	return reports
 }
 

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -19,6 +18,7 @@ import (
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
 	"port67/server/diag/lastseen"
+	"port67/server/fanout"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
 	"port67/storage/lease"
@@ -45,6 +45,7 @@ type nodeMessages struct {
 	List []lastseen.Message
 	node string // name
 	Own  bool   // the node is this node
+	err  error  // why the node has supplied none
 }
 
 // AskLastMessages is like AskLastMessagesOfEach, but returns one list.
@@ -70,18 +71,14 @@ func AskLastMessagesOfEach(ctx context.Context, b Backend, q *lastseen.Query,
 ) (found []nodeMessages, missing []string) {
 	st := b.Cluster.Status()
 	members := slices.DeleteFunc(st.Members, func(m membership.Member) bool { return m.Node.Removed })
-	lists, errs := make([][]lastseen.Message, len(members)), make([]error, len(members))
-	var calls sync.WaitGroup
-	for i := range members {
-		calls.Go(func() { lists[i], errs[i] = AskLastMessagesOf(ctx, b, &members[i], q) })
-	}
-	calls.Wait()
-	for i := range members {
-		n := &members[i].Node
-		if errs[i] != nil {
-			missing = append(missing, n.Name+" "+errs[i].Error())
+	found = fanout.Ask(ctx, members, allTimeout, func(ctx context.Context, m membership.Member) nodeMessages {
+		list, err := AskLastMessagesOf(ctx, b, &m, q)
+		return nodeMessages{List: list, node: m.Node.Name, Own: m.Node.ID == st.Self, err: err}
+	})
+	for _, n := range found {
+		if n.err != nil {
+			missing = append(missing, n.node+" "+n.err.Error())
 		}
-		found = append(found, nodeMessages{lists[i], n.Name, n.ID == st.Self})
 	}
 	return found, missing
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -15,6 +14,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/boot"
+	"port67/server/fanout"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -43,23 +43,15 @@ func (s *Service) addBoot(ctx context.Context, d *device) {
 	}
 	slices.Sort(req.Addresses)
 	req.Addresses = slices.Compact(req.Addresses)
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	st := s.Cluster.Status()
-	others := make([]adminv1.Device, len(st.Members))
-	var calls sync.WaitGroup
-	for i, m := range st.Members {
-		if m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
-			calls.Go(func() { // A node that gives no answer adds nothing.
-				reply, _ := s.AskReport(ctx, m.Node.ID, req)
-				_ = proto.Unmarshal(reply.GetResponse(), &others[i])
-			})
-		}
+	ask := func(ctx context.Context, id storage.NodeID) []*adminv1.BootFetch {
+		var other adminv1.Device
+		reply, _ := s.AskReport(ctx, id, req) // A node that gives no answer adds nothing.
+		_ = proto.Unmarshal(reply.GetResponse(), &other)
+		return other.GetBootFetches()
 	}
 	all := s.Evaluator.BootFetches(req.GetAddresses())
-	calls.Wait()
-	for i := range others {
-		all = append(all, others[i].GetBootFetches()...)
+	for _, fetches := range fanout.Ask(ctx, fanout.Peers(new(s.Cluster.Status())), time.Second, ask) {
+		all = append(all, fetches...)
 	}
 	all = slices.DeleteFunc(all, func(f *adminv1.BootFetch) bool { // Another machine had the address then.
 		return f.GetHardwareAddress() != "" && !slices.ContainsFunc(d.identifiers, func(id deviceIdentifier) bool {

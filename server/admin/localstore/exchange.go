@@ -2,13 +2,13 @@ package localstore
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
+	"port67/server/fanout"
 	"port67/storage"
 )
 
@@ -49,21 +49,12 @@ func (s *Store) Spread(ctx context.Context, notes ...*Note) error {
 // Exchange gives notes to all running nodes, and copies the notes that have changed there. It returns the
 // number of nodes that have replied.
 func (s *Store) Exchange(ctx context.Context, notes ...*Note) (replied int) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
-	defer cancel()
-	var calls sync.WaitGroup
-	for _, m := range s.Cluster.Status().Members {
-		if id := m.Node.ID; m.Alive && !m.Node.Removed && id != s.Cluster.Self() {
-			calls.Go(func() {
-				if s.exchangeWith(ctx, id, notes) == nil {
-					s.mu.Lock()
-					defer s.mu.Unlock()
-					replied++
-				}
-			})
+	exchange := func(ctx context.Context, id storage.NodeID) error { return s.exchangeWith(ctx, id, notes) }
+	for _, err := range fanout.Ask(ctx, fanout.Peers(new(s.Cluster.Status())), askTime, exchange) {
+		if err == nil {
+			replied++
 		}
 	}
-	calls.Wait()
 	return replied
 }
 

@@ -21,8 +21,7 @@ import (
 // pair is a cluster of this node and one other.
 type pair struct{}
 
-func (pair) Self() storage.NodeID { return "self" }
-func (pair) DiskTight() bool      { return false }
+func (pair) DiskTight() bool { return false }
 
 func (pair) Status() membership.Status {
 	return membership.Status{Members: []membership.Member{{Node: storage.Node{ID: "other"}, Alive: true}}}

@@ -57,7 +57,6 @@ type Store struct {
 	// Path names the file. If it is empty, the notes end with the process.
 	Path    string
 	Cluster interface {
-		Self() storage.NodeID
 		Status() membership.Status
 		DiskTight() bool
 	}

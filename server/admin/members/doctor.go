@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc/status"
@@ -13,6 +12,8 @@ import (
 	"port67/server/admin/api"
 	"port67/server/admin/subnets"
 	"port67/server/diag/checks"
+	"port67/server/fanout"
+	"port67/storage"
 	"port67/storage/access"
 )
 
@@ -77,48 +78,48 @@ func findingList(all []checks.Finding) *adminv1.ListFindingsResponse {
 
 // examineAll asks this node and all other live nodes to examine their machines.
 func (s *Doctor) examineAll(ctx context.Context, f *checks.Facts) {
-	ctx, cancel := context.WithTimeout(ctx, examineTime)
-	defer cancel()
-	var mu sync.Mutex
-	var asked sync.WaitGroup
-	ask := func(name string, examine func() (checks.Node, error)) {
-		asked.Go(func() {
-			n, err := examine()
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				f.NotAsked = append(f.NotAsked, "node "+name+": "+status.Convert(err).Message())
-				return
-			}
-			f.Nodes = append(f.Nodes, n)
+	nodes := slices.DeleteFunc(s.Others.Members(), func(n storage.Node) bool {
+		return slices.ContainsFunc(f.Status.GetNodes(), func(x *adminv1.Node) bool {
+			return x.GetId() == string(n.ID) && !x.GetAlive() // Such a node is already reported as a finding.
 		})
-	}
-	ask(f.Here, func() (n checks.Node, err error) {
-		if n.ExamineNodeResponse, err = s.Clusters.ExamineNode(ctx, &adminv1.ExamineNodeRequest{}); err != nil {
-			return n, api.StatusOf(err)
-		}
-		foreign, err := s.Clusters.ListForeignServers(ctx, &adminv1.ListForeignServersRequest{})
-		n.Foreign = foreign.GetServers()
-		return n, err
 	})
-	for _, n := range s.Others.Members() {
-		dead := slices.ContainsFunc(f.Status.GetNodes(), func(x *adminv1.Node) bool {
-			return x.GetId() == string(n.ID) && !x.GetAlive()
-		})
-		if !dead { // A dead node is already reported as a finding.
-			ask(n.Name, func() (checks.Node, error) {
-				ctx, conn, err := s.Others.Dial(ctx, &n)
-				if err != nil {
-					return checks.Node{}, err
-				}
-				defer conn.Close()
-				return checks.Ask(ctx, adminv1.NewClusterServiceClient(conn))
-			})
+	nodes = append(nodes, storage.Node{ID: s.Cluster.Self(), Name: f.Here})
+	type result struct {
+		node checks.Node
+		err  error
+	}
+	results := fanout.Ask(ctx, nodes, examineTime, func(ctx context.Context, n storage.Node) result {
+		node, err := s.examine(ctx, &n)
+		return result{node, err}
+	})
+	for i, r := range results {
+		if r.err != nil {
+			f.NotAsked = append(f.NotAsked, "node "+nodes[i].Name+": "+status.Convert(r.err).Message())
+		} else {
+			f.Nodes = append(f.Nodes, r.node)
 		}
 	}
-	asked.Wait()
 	slices.SortFunc(f.Nodes, func(a, b checks.Node) int {
 		return strings.Compare(a.GetNodeName(), b.GetNodeName())
 	})
 	slices.Sort(f.NotAsked)
+}
+
+// examine asks one node to examine its machine. It calls another node on the admin port, so that the node
+// authorizes the caller itself.
+func (s *Doctor) examine(ctx context.Context, n *storage.Node) (checks.Node, error) {
+	if n.ID == s.Cluster.Self() {
+		machine, err := s.Clusters.ExamineNode(ctx, &adminv1.ExamineNodeRequest{})
+		if err != nil {
+			return checks.Node{}, api.StatusOf(err)
+		}
+		foreign, err := s.Clusters.ListForeignServers(ctx, &adminv1.ListForeignServersRequest{})
+		return checks.Node{ExamineNodeResponse: machine, Foreign: foreign.GetServers()}, err
+	}
+	ctx, conn, err := s.Others.Dial(ctx, n)
+	if err != nil {
+		return checks.Node{}, err
+	}
+	defer conn.Close()
+	return checks.Ask(ctx, adminv1.NewClusterServiceClient(conn))
 }

@@ -2,11 +2,11 @@ package members
 
 import (
 	"context"
-	"sync"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
+	"port67/server/fanout"
 	"port67/storage"
 )
 
@@ -20,22 +20,18 @@ type Restarter interface {
 // ListPrograms returns the program that each member would run after a restart.
 func (s *Service) ListPrograms(ctx context.Context, req *adminv1.ListProgramsRequest,
 ) (*adminv1.ListProgramsResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
-	defer cancel()
-	resp := &adminv1.ListProgramsResponse{}
-	var calls sync.WaitGroup
-	for _, n := range alarms.NodesOf(s.Cluster.Status()) {
-		p := &adminv1.Program{NodeId: n.GetId(), NodeName: n.GetName()}
-		resp.Programs = append(resp.Programs, p)
-		calls.Go(func() {
-			var err error
-			if p.Version, p.Level, err = s.Restarter.InstalledProgram(ctx, storage.NodeID(n.GetId())); err != nil {
-				p.Problem = err.Error()
-			}
-		})
+	nodes := alarms.NodesOf(s.Cluster.Status()) // A node that is not responding gets an entry with a problem.
+	return &adminv1.ListProgramsResponse{Programs: fanout.Ask(ctx, nodes, api.ChangeTime, s.programOf)}, nil
+}
+
+// programOf asks a member for its installed program.
+func (s *Service) programOf(ctx context.Context, n *adminv1.Node) *adminv1.Program {
+	version, level, err := s.Restarter.InstalledProgram(ctx, storage.NodeID(n.GetId()))
+	p := &adminv1.Program{NodeId: n.GetId(), NodeName: n.GetName(), Version: version, Level: level}
+	if err != nil {
+		p.Problem = err.Error()
 	}
-	calls.Wait()
-	return resp, nil
+	return p
 }
 
 // RestartNode makes a node drain and exit, so that its service manager starts the installed program.

@@ -14,6 +14,7 @@ import (
 	"port67/internal/chanlock"
 	"port67/internal/outputhealth"
 	"port67/internal/wallclock"
+	"port67/server/fanout"
 	"port67/storage"
 	"port67/storage/membership"
 	"port67/storage/membership/redundancy"
@@ -93,18 +94,17 @@ func (c *Collector) Forget(st *membership.Status, relay netip.Addr) {
 
 // collect asks the running members for their reports. c.mu is held.
 func (c *Collector) collect(st *membership.Status, forget netip.Addr) {
-	ctx, cancel := context.WithTimeout(context.Background(), askMax)
-	defer cancel()
-	got := make([]*Report, len(st.Members))
-	var calls sync.WaitGroup
-	for i := range st.Members {
-		if m := &st.Members[i]; m.Node.ID == st.Self {
-			got[i] = c.Table.Report(c.Host(), time.Now())
-		} else if m.Alive && !m.Node.Removed && !m.Node.Witness {
-			calls.Go(func() { got[i] = c.ask(ctx, m.Node.ID, forget) })
-		}
-	}
-	calls.Wait()
+	own := c.Table.Report(c.Host(), time.Now())
+	got := fanout.Ask(context.Background(), st.Members, askMax,
+		func(ctx context.Context, m membership.Member) *Report {
+			switch {
+			case m.Node.ID == st.Self:
+				return own
+			case !m.Alive || m.Node.Removed || m.Node.Witness:
+				return nil
+			}
+			return c.ask(ctx, m.Node.ID, forget)
+		})
 	next := map[storage.NodeID]*Report{}
 	maps.Copy(next, c.reports)
 	for i, r := range got {
