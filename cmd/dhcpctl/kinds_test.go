@@ -120,8 +120,8 @@ func refused(o outcome.Outcome, pools int, prefixes bool) cause {
 
 func overheard(replies uint64) cause {
 	return func(c *troubled) {
-		c.answers.Foreign = func() []alarms.ForeignServer {
-			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("192.168.1.1"), Interface: "eth0", Heard: replies}}
+		c.answers.Foreign = func() []server.ForeignServer {
+			return []server.ForeignServer{{Addr: netip.MustParseAddr("192.168.1.1"), Interface: "eth0", Heard: replies}}
 		}
 	}
 }

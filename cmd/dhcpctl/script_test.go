@@ -27,10 +27,11 @@ import (
 	"port67/cluster/logcodec"
 	"port67/cmd/dhcpctl/invocation"
 	"port67/internal/feature"
+	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/alarms"
 	"port67/server/admin/members"
+	"port67/server/dhcp4"
 	"port67/storage"
 	"port67/storage/lease"
 	"port67/test/doctest"
@@ -177,7 +178,7 @@ func setup(env *testscript.Env) error {
 func serve(socket string, cluster *admintest.Cluster) (stop func(), err error) {
 	cluster.Encode = logcodec.Encode
 	server, err := admin.NewServer(admintest.Answers{
-		Foreign: func() []alarms.ForeignServer {
+		Foreign: func() []server.ForeignServer {
 			if _, err := os.Stat(filepath.Join(filepath.Dir(socket), "foreign.txt")); err != nil {
 				return nil // Only the script about them has other servers, because they are a critical problem.
 			}
@@ -220,12 +221,12 @@ func fail(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 // foreignServers returns the other DHCP servers that the scripts' node has detected.
-func foreignServers() []alarms.ForeignServer {
+func foreignServers() []server.ForeignServer {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	return []alarms.ForeignServer{
+	return []server.ForeignServer{
 		{
 			Addr: netip.MustParseAddr("10.67.0.9"), Source: netip.MustParseAddr("10.67.0.9"), Interface: "eth0",
-			Hardware: "\x02\x67\x00\x00\x00\x99", LastReply: "OFFER", Offered: netip.MustParseAddr("192.168.1.100"),
+			Hardware: "\x02\x67\x00\x00\x00\x99", Said: dhcp4.OfferMsg, Offered: netip.MustParseAddr("192.168.1.100"),
 			Heard: 3, Named: 1, First: at, Last: at,
 		},
 		{Addr: netip.MustParseAddr("10.67.0.5"), Interface: "eth0", Heard: 7, First: at, Last: at, Known: true},

@@ -313,7 +313,7 @@ func TestClearDeclined_Force(t *testing.T) {
 // A bug in a source of alarms stops neither the node nor the list, and the list is not green.
 func TestViews_OfAPanic(t *testing.T) {
 	c := newTroubled(t)
-	c.answers.Foreign = func() []alarms.ForeignServer { panic("a bug") }
+	c.answers.Foreign = func() []server.ForeignServer { panic("a bug") }
 	v := c.views()
 	v.node.NodeReport()
 	if out, code := v.run("check", "cluster"); code != int(levelWarning) || !strings.Contains(out, "report this bug") {

@@ -30,7 +30,6 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
-	"port67/server"
 	"port67/server/admin/activity"
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
@@ -39,7 +38,6 @@ import (
 	"port67/server/admin/members"
 	"port67/server/admin/reservations"
 	"port67/server/diag/lastseen"
-	"port67/server/diag/waiting"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/history"
@@ -110,24 +108,11 @@ type Cluster interface {
 
 // DHCP is what the DHCP server of this node knows.
 type DHCP interface {
+	alarms.DHCP
 	api.Explainer
 	leases.Recaller
 	// LastMessages returns the last messages of clients that the node id remembers, as api.LastMessages does.
 	LastMessages(ctx context.Context, id storage.NodeID, q *lastseen.Query) ([]lastseen.Message, error)
-	// Unserved returns the interfaces on which this node should serve clients but does not, with the reasons.
-	Unserved() map[string]string
-	// UnservedClients returns the links whose clients get no address from this node.
-	UnservedClients() []server.UnservedClients
-	// WaitingDevices returns the devices that ask this node in vain.
-	WaitingDevices() []waiting.Device
-	// SeenShared returns this node's evidence of clones, which the log may lack.
-	SeenShared() []storage.SharedAddress
-	// Foreign returns the other DHCP servers that this node has detected.
-	Foreign() []alarms.ForeignServer
-	// Omissions returns the options that did not fit into replies of this node.
-	Omissions() []server.Omission
-	// Exchanges returns this node's exchange counters since it started.
-	Exchanges() alarms.Exchanges
 	// Traffic returns the counts of messages that this node has received since it started.
 	Traffic() []members.Traffic
 	// Work measures this node's work for the graphs.
@@ -136,14 +121,11 @@ type DHCP interface {
 
 // Host is what the machine of this node knows, or can find out from other machines.
 type Host interface {
+	alarms.Host
 	// Examine checks the machine.
 	Examine() (members.Examination, error)
-	// Outputs returns the result of the last write of each optional output, by name.
-	Outputs() map[string]error
 	// Leads reports whether this node leads, and so reads the reservation sources.
 	Leads() bool
-	// AskNode returns the result of Server.NodeReport on another node.
-	AskNode(ctx context.Context, id storage.NodeID) (alarms.NodeReport, error)
 	// AskReport returns the result of Server.Report on another node.
 	AskReport(ctx context.Context, id storage.NodeID, req *peerv1.ReportRequest) (*peerv1.ReportReply, error)
 	// CheckZone tests whether the servers of a zone accept updates that are signed with key. key is nil if the

@@ -47,20 +47,13 @@ func (s *Server) newMembers() *members.Service {
 func (s *Server) newEvaluator() *alarms.Evaluator {
 	o := &s.opt
 	e := &alarms.Evaluator{
-		Backend:         s.backend,
-		Sources:         o.Sources,
-		Boot:            o.Boot,
-		Identity:        o.Identity,
-		ClosedPorts:     o.ClosedPorts,
-		AskNode:         o.Host.AskNode,
-		Outputs:         o.Host.Outputs,
-		Foreign:         o.DHCP.Foreign,
-		Exchanges:       o.DHCP.Exchanges,
-		SeenShared:      o.DHCP.SeenShared,
-		Unserved:        o.DHCP.Unserved,
-		UnservedClients: o.DHCP.UnservedClients,
-		WaitingDevices:  o.DHCP.WaitingDevices,
-		Omissions:       o.DHCP.Omissions,
+		Backend:     s.backend,
+		DHCP:        o.DHCP,
+		Host:        o.Host,
+		Sources:     o.Sources,
+		Boot:        o.Boot,
+		Identity:    o.Identity,
+		ClosedPorts: o.ClosedPorts,
 	}
 	if o.Listen != "" {
 		e.Site = o.Site

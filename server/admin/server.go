@@ -144,7 +144,7 @@ func NewServer(opt Options) (*Server, error) {
 	s.members = s.newMembers()
 	s.sources = &reservations.Sources{Records: &reservations.Service{Backend: s.backend}, Identity: opt.Identity}
 	s.evaluator.Memory = s.memory
-	s.evaluator.Describe, s.evaluator.Recovery = s.members.Describe, s.members.Recovery
+	s.evaluator.Describer = s.members
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {
 			return nil, err

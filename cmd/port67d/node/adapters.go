@@ -8,7 +8,6 @@ import (
 	"port67/cluster"
 	"port67/cluster/journal"
 	"port67/server"
-	"port67/server/admin/alarms"
 	"port67/server/dhcp"
 	"port67/server/metrics"
 	"port67/storage/membership"
@@ -40,19 +39,6 @@ type standby struct{ n *Node }
 
 func (s standby) StandBy(in server.Datagram) bool  { return s.n.server.StandBy(in) }
 func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.server.Sweep() }
-
-// foreignServers converts the list of other DHCP servers to its admin API form.
-func foreignServers(list []server.ForeignServer) []alarms.ForeignServer {
-	var out []alarms.ForeignServer
-	for i := range list {
-		f := &list[i]
-		out = append(out, alarms.ForeignServer{
-			Addr: f.Addr, Source: f.Source, Offered: f.Offered, Hardware: f.Hardware, Interface: f.Interface,
-			LastReply: f.Word(), Heard: f.Heard, Named: f.Named, First: f.First, Last: f.Last, Known: f.Known,
-		})
-	}
-	return out
-}
 
 // stats returns this node's cluster statistics for the metrics. It does not block.
 func (a clusterAdapter) stats() metrics.Stats {

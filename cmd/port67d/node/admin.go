@@ -22,11 +22,10 @@ type adminDHCP struct {
 	n *Node
 }
 
-func (d adminDHCP) Unserved() map[string]string     { return d.n.listener.Unserved() }
-func (d adminDHCP) Foreign() []alarms.ForeignServer { return foreignServers(d.ForeignServers()) }
-func (d adminDHCP) Exchanges() alarms.Exchanges     { return d.n.exchanges() }
-func (d adminDHCP) Traffic() []members.Traffic      { return d.n.traffic() }
-func (d adminDHCP) Work() activity.Work             { return d.n.work() }
+func (d adminDHCP) Unserved() map[string]string { return d.n.listener.Unserved() }
+func (d adminDHCP) Exchanges() alarms.Exchanges { return d.n.exchanges() }
+func (d adminDHCP) Traffic() []members.Traffic  { return d.n.traffic() }
+func (d adminDHCP) Work() activity.Work         { return d.n.work() }
 
 func (d adminDHCP) LastMessages(ctx context.Context, id storage.NodeID, q *lastseen.Query,
 ) ([]lastseen.Message, error) {

@@ -35,7 +35,7 @@ type Answers struct {
 	Unserved        func() map[string]string
 	UnservedClients func() []server.UnservedClients
 	WaitingDevices  func() []waiting.Device
-	Foreign         func() []alarms.ForeignServer
+	Foreign         func() []server.ForeignServer
 	Omissions       func() []server.Omission
 	Exchanges       func() alarms.Exchanges
 	Traffic         func() []members.Traffic
@@ -114,7 +114,7 @@ func (f fakeDHCP) UnservedClients() []server.UnservedClients {
 
 func (f fakeDHCP) WaitingDevices() []waiting.Device { return answer(f.answers.WaitingDevices) }
 
-func (f fakeDHCP) Foreign() []alarms.ForeignServer { return answer(f.answers.Foreign) }
+func (f fakeDHCP) ForeignServers() []server.ForeignServer { return answer(f.answers.Foreign) }
 
 func (f fakeDHCP) Omissions() []server.Omission { return answer(f.answers.Omissions) }
 

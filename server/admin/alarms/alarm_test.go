@@ -77,7 +77,7 @@ func TestListAlarms_OfOtherNodes(t *testing.T) {
 			return map[string]string{"eth7": "it is gone"}
 		},
 	}.For(s.Cluster)).NodeReport()
-	answer := func(r alarms.NodeReport) alarms.AskNode {
+	answer := func(r alarms.NodeReport) func(context.Context, storage.NodeID) (alarms.NodeReport, error) {
 		return func(context.Context, storage.NodeID) (alarms.NodeReport, error) { return r, nil }
 	}
 	wantRows(t, admintest.Answers{UnservedClients: fewer, AskNode: answer(report)}.For(s.Cluster),

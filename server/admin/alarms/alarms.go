@@ -46,7 +46,7 @@ func (ev *Evaluator) sharedAlarms(st *membership.Status, outlook *Outlook, activ
 	alarms, measured := raised{}, []string{ImpairedCommits, impairedDisk, impairedDistance}
 	ev.addCluster(alarms, st, outlook)
 	addMembers(alarms, st)
-	e := Exchanges{Listener: ev.Exchanges().Listener}
+	e := Exchanges{Listener: ev.DHCP.Exchanges().Listener}
 	for _, i := range append(Impairments(ev.Backend, e), outlook.Impairments()...) {
 		a := i.alarm
 		if kindOf(a) == callsFail && kindOf(alarms[alarmid.NodeSubject(a.GetNode())]) == nodeNotResponding {
@@ -140,7 +140,7 @@ func addUpgrade(alarms raised, nodes []*adminv1.Node, level uint32) {
 
 // addRecovery adds the alarm about a recovery after a restore, or completes the alarm about its closed pools.
 func (ev *Evaluator) addRecovery(alarms raised) {
-	text, _, closed := ev.Recovery()
+	text, _, closed := ev.Describer.Recovery()
 	if text == "" {
 		return
 	}

@@ -40,30 +40,53 @@ type Exchanges struct {
 	Listener interface{ Contested() map[netip.Addr]string }
 }
 
-// Evaluator finds the problems of this node and its cluster. admin.DHCP and admin.Host
-// describe its sources. Only ClosedPorts and Site may be nil.
+// DHCP is the part of this node's DHCP server that alarms are derived from.
+type DHCP interface {
+	// Unserved returns the interfaces on which this node should serve clients but does not, with the reasons.
+	Unserved() map[string]string
+	// UnservedClients returns the links whose clients get no address from this node.
+	UnservedClients() []server.UnservedClients
+	// WaitingDevices returns the devices that ask this node in vain.
+	WaitingDevices() []waiting.Device
+	// SeenShared returns this node's evidence of clones, which the log may lack.
+	SeenShared() []storage.SharedAddress
+	// ForeignServers returns the other DHCP servers that this node has detected.
+	ForeignServers() []server.ForeignServer
+	// Omissions returns the options that did not fit into replies of this node.
+	Omissions() []server.Omission
+	// Exchanges returns this node's exchange counters since it started.
+	Exchanges() Exchanges
+}
+
+// Host is the part of this node's machine that alarms are derived from.
+type Host interface {
+	// Outputs returns the result of the last write of each optional output, by name.
+	Outputs() map[string]error
+	// AskNode returns the result of Evaluator.Report on another node.
+	AskNode(ctx context.Context, id storage.NodeID) (NodeReport, error)
+}
+
+// Describer describes this node and its cluster as ClusterService does.
+type Describer interface {
+	// Describe returns the interfaces and the site's certificate of this node.
+	Describe() *adminv1.ExamineNodeResponse
+	// Recovery describes the recovery after a restore, as GetStatusResponse does.
+	Recovery() (text string, end *timestamppb.Timestamp, closedPools *uint32)
+}
+
+// Evaluator finds the problems of this node and its cluster. Only ClosedPorts and Site may be nil.
 type Evaluator struct {
 	api.Backend
-	Sources         Sources
-	Boot            BootServer
-	AskNode         AskNode
-	Foreign         func() []ForeignServer
-	Identity        func() (tls.Certificate, *x509.CertPool, error)
-	Exchanges       func() Exchanges
-	SeenShared      func() []storage.SharedAddress
-	Unserved        func() map[string]string
-	ClosedPorts     *ports.Closed
-	Outputs         func() map[string]error
-	Omissions       func() []server.Omission
-	UnservedClients func() []server.UnservedClients
-	WaitingDevices  func() []waiting.Device
-	// Describe returns the interfaces and the site's certificate of this node.
-	Describe func() *adminv1.ExamineNodeResponse
+	DHCP        DHCP
+	Host        Host
+	Describer   Describer
+	Sources     Sources
+	Boot        BootServer
+	Identity    func() (tls.Certificate, *x509.CertPool, error)
+	ClosedPorts *ports.Closed
 	// Site returns the site's certificate or nil. Site itself is nil if the node has no admin port.
-	Site func() (*tls.Certificate, error)
-	// Recovery describes the recovery after a restore, as GetStatusResponse does.
-	Recovery func() (text string, end *timestamppb.Timestamp, closedPools *uint32)
-	Memory   *localstore.Store
+	Site   func() (*tls.Certificate, error)
+	Memory *localstore.Store
 
 	alarms        alarms
 	records       recordCache
@@ -84,24 +107,13 @@ func (ev *Evaluator) Report() (r NodeReport) {
 	}()
 	list, st := ev.UnservedReports(), ev.Cluster.Status()
 	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: ev.seen(nil), Site: ev.siteCertificate()}
-	r.Waiting = ev.WaitingDevices()
+	r.Waiting = ev.DHCP.WaitingDevices()
 	own, last := ev.ownAlarms(&st, list), ev.alarms.last()
 	for _, subject := range last.contested {
 		own.add(last.Alarm(subject))
 	}
 	r.addAlarms(own, last)
 	return r
-}
-
-// ForeignServer is a DHCP server outside the cluster that this node has detected.
-type ForeignServer struct {
-	Addr, Source, Offered netip.Addr // Source and Offered may be invalid
-	Hardware              string     // raw octets
-	Interface             string
-	LastReply             string // message type; empty if no reply was received
-	Heard, Named          uint64
-	First, Last           time.Time
-	Known                 bool // listed in the configuration
 }
 
 const (
@@ -300,7 +312,7 @@ func (ev *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Eva
 	// The configuration may have removed a cause.
 	due := time.Since(peers.asked) >= reportAge || peers.revision != st.Revision
 	if due {
-		ev.askPeers(&st)
+		ev.renewReports(&st)
 	}
 	outlook := ev.Outlook(&st, FreshForAlarms)
 	s = &Evaluation{alarms: ev.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
@@ -321,7 +333,7 @@ func (ev *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Eva
 	s.scan = time.Since(began)
 	ev.addMisplaced(s.alarms)
 	if !due && s.hasNewSince(last) { // Another node may have seen the alarm earlier.
-		ev.askPeers(&st)
+		ev.renewReports(&st)
 	}
 	peers.addTo(s.alarms)
 	addShared(s.alarms, ev.SharedAddresses(peers.reports))
@@ -351,9 +363,9 @@ func (ev *Evaluator) evaluate(last *Evaluation, reportAge time.Duration) (s *Eva
 	return s
 }
 
-// askPeers fetches the reports of the other nodes. The caller holds alarms.mu.
-func (ev *Evaluator) askPeers(st *membership.Status) {
-	ev.alarms.peers.ask(ev.AskNode, st)
+// renewReports fetches the reports of the other nodes. The caller holds alarms.mu.
+func (ev *Evaluator) renewReports(st *membership.Status) {
+	ev.alarms.peers.update(ev.AskPeers(context.Background(), st), st)
 	ev.alarms.reports.Store(new(ev.alarms.peers.reports))
 }
 

@@ -14,16 +14,16 @@ import (
 
 // foreignServers returns the other DHCP servers that can take clients from the cluster. It omits the servers
 // that have gone, and the servers on links where the cluster assigns no addresses.
-func (ev *Evaluator) foreignServers() (out []ForeignServer) {
-	for _, f := range ev.Foreign() {
-		if seen := (server.ForeignServer{Last: f.Last}); f.Last.IsZero() || seen.Present(time.Now()) {
+func (ev *Evaluator) foreignServers() (out []server.ForeignServer) {
+	for _, f := range ev.DHCP.ForeignServers() {
+		if f.Last.IsZero() || f.Present(time.Now()) {
 			out = append(out, f)
 		}
 	}
 	if len(out) == 0 {
 		return out
 	}
-	interfaces, unserved := ev.Describe().GetInterfaces(), map[string]bool{}
+	interfaces, unserved := ev.Describer.Describe().GetInterfaces(), map[string]bool{}
 	ev.Cluster.Read(func(v storage.View) {
 		for _, i := range interfaces {
 			if v.Config() != nil && i.GetTrouble() == "" { // Otherwise its subnets are unknown.
@@ -31,7 +31,7 @@ func (ev *Evaluator) foreignServers() (out []ForeignServer) {
 			}
 		}
 	})
-	return slices.DeleteFunc(out, func(f ForeignServer) bool { return unserved[f.Interface] })
+	return slices.DeleteFunc(out, func(f server.ForeignServer) bool { return unserved[f.Interface] })
 }
 
 // givesIPv4 reports whether DHCPv4 clients on an interface can get addresses.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server"
 	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/configfile"
@@ -18,6 +19,22 @@ type stateOnly struct {
 }
 
 func (c stateOnly) Read(f func(storage.View)) { c.state.Read(f) }
+
+// overhearing is a node with one interface, on which it has noticed another server.
+type overhearing struct {
+	DHCP
+	Describer
+	on   *adminv1.ServedInterface
+	last time.Time
+}
+
+func (n overhearing) ForeignServers() []server.ForeignServer {
+	return []server.ForeignServer{{Interface: n.on.GetName(), Last: n.last}}
+}
+
+func (n overhearing) Describe() *adminv1.ExamineNodeResponse {
+	return &adminv1.ExamineNodeResponse{Interfaces: []*adminv1.ServedInterface{n.on}}
+}
 
 func TestRivals(t *testing.T) {
 	const pool = "{prefix: 10.5.0.0/24, pools: [10.5.0.10-10.5.0.20]}"
@@ -43,12 +60,11 @@ func TestRivals(t *testing.T) {
 			t.Fatal(tt.name, err, problems)
 		}
 		lan := &adminv1.ServedInterface{Name: "lan", Prefixes: []string{"10.5.0.2/24", "2001:db8:5::2/64"}}
+		node := overhearing{on: lan, last: time.Now().Add(-tt.silent)}
 		ev := &Evaluator{
-			Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: stateOnly{state: state}}},
-			Foreign: func() []ForeignServer { return []ForeignServer{{Interface: "lan", Last: time.Now().Add(-tt.silent)}} },
-			Describe: func() *adminv1.ExamineNodeResponse {
-				return &adminv1.ExamineNodeResponse{Interfaces: []*adminv1.ServedInterface{lan}}
-			},
+			Backend:   api.Backend{Cluster: api.AuditedCluster{Cluster: stateOnly{state: state}}},
+			DHCP:      node,
+			Describer: node,
 		}
 		if got := ev.foreignServers(); len(got) != tt.want {
 			t.Errorf("%s: got %v, want %d servers", tt.name, got, tt.want)

@@ -57,7 +57,7 @@ func (ev *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 		}))
 	}
 	ev.addOutputs(alarms, self)
-	x := ev.Describe()
+	x := ev.Describer.Describe()
 	ev.addInterfaces(alarms, st, x)
 	ev.addCertificates(alarms, x)
 	for _, a := range alarms {
@@ -69,7 +69,7 @@ func (ev *Evaluator) ownAlarms(st *membership.Status, reports []unservedReport) 
 // addOutputs adds an alarm for each optional output that this node cannot write.
 func (ev *Evaluator) addOutputs(alarms raised, self string) {
 	all := map[string]error{"history of alarms": ev.Memory.Err()}
-	maps.Copy(all, ev.Outputs())
+	maps.Copy(all, ev.Host.Outputs())
 	for name, err := range all {
 		if err != nil {
 			alarms.add(outputFailing.of(name+" of node "+self, &Alarm{

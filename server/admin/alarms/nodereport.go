@@ -38,14 +38,11 @@ type NodeReport struct {
 	arrived time.Time
 }
 
-// AskNode returns the NodeReport of another node.
-type AskNode func(context.Context, storage.NodeID) (NodeReport, error)
-
-// All asks the other running members at the same time. The report of a member that gives no answer is nil.
-func (ask AskNode) All(ctx context.Context, st *membership.Status) map[storage.NodeID]*NodeReport {
+// AskPeers asks the other running members for their reports. A member that gives no answer has a nil report.
+func (ev *Evaluator) AskPeers(ctx context.Context, st *membership.Status) map[storage.NodeID]*NodeReport {
 	peers := fanout.Peers(st)
 	replies := fanout.Ask(ctx, peers, reportTimeout, func(ctx context.Context, id storage.NodeID) *NodeReport {
-		report, err := ask(ctx, id)
+		report, err := ev.Host.AskNode(ctx, id)
 		if err != nil {
 			return nil
 		}
@@ -98,10 +95,10 @@ type peerAlarms struct {
 	began map[alarmKey]beginning
 }
 
-// ask asks the other nodes. A running node that gives no answer keeps its alarms, because they would
-// otherwise end and begin again. Nodes send ages instead of times, so their clocks need not agree.
-func (p *peerAlarms) ask(ask AskNode, st *membership.Status) {
-	reports, names := ask.All(context.Background(), st), map[storage.NodeID]string{}
+// update stores the result of AskPeers. A running node that gives no answer keeps its alarms, because they
+// would otherwise end and begin again. Nodes send ages instead of times, so their clocks need not agree.
+func (p *peerAlarms) update(reports map[storage.NodeID]*NodeReport, st *membership.Status) {
+	names := map[storage.NodeID]string{}
 	began := map[alarmKey]beginning{}
 	for id, r := range reports {
 		if names[id] = memberName(st, id); r == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server"
 	"port67/server/admin/admintest"
 	"port67/server/admin/alarms"
 	"port67/server/dhcp/outcome"
@@ -77,8 +78,8 @@ func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
 func TestAlarms_StrayReply(t *testing.T) {
 	for heard, want := range map[uint64]adminv1.Verdict{1: adminv1.Verdict_VERDICT_WARNING, 3: adminv1.Verdict_VERDICT_PROBLEM} {
 		opt := admintest.Answers{
-			Foreign: func() []alarms.ForeignServer {
-				return []alarms.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
+			Foreign: func() []server.ForeignServer {
+				return []server.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
 			},
 		}.For(admintest.Sample(t))
 		resp, err := adminv1.NewDoctorServiceClient(admintest.ConnectWith(t, opt)).ListFindings(admintest.Deadline(t), &adminv1.ListFindingsRequest{Nodes: true})

@@ -16,7 +16,7 @@ const OmissionRemedy = "shorten the option, restrict other options to the classe
 func (ev *Evaluator) OmittedOptions() (out []Impairment) {
 	var first []server.Omission
 	var replies, links [256]uint64
-	for _, o := range ev.Omissions() {
+	for _, o := range ev.DHCP.Omissions() {
 		if links[o.Code]++; links[o.Code] == 1 {
 			first = append(first, o)
 		}

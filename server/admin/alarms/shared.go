@@ -36,7 +36,7 @@ type SharedAddress struct {
 
 // seen returns the evidence of clones that this node and the nodes in reports have outside the log.
 func (ev *Evaluator) seen(reports map[storage.NodeID]*NodeReport) []storage.SharedAddress {
-	all := ev.SeenShared()
+	all := ev.DHCP.SeenShared()
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		if r := reports[id]; r != nil {
 			all = append(all, r.Shared...)

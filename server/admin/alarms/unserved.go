@@ -42,7 +42,7 @@ type unservedReport struct {
 
 // UnservedReports describes the clients that get no address from this node.
 func (ev *Evaluator) UnservedReports() (out []unservedReport) {
-	all := ev.UnservedClients()
+	all := ev.DHCP.UnservedClients()
 	victims := waiting.ByCause(ev.victimsIn(nil))
 	for i := range all {
 		r := unservedReport{UnservedClients: &all[i]}
@@ -413,7 +413,7 @@ const (
 
 // victimsIn combines the waiting devices of this node with those in the reports of other nodes.
 func (ev *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) []waiting.Device {
-	devices := ev.WaitingDevices()
+	devices := ev.DHCP.WaitingDevices()
 	for _, r := range reports {
 		if r != nil {
 			devices = slices.Concat(devices, r.Waiting)
@@ -425,7 +425,7 @@ func (ev *Evaluator) victimsIn(reports map[storage.NodeID]*NodeReport) []waiting
 // AskVictims asks all running nodes for their waiting devices.
 func (ev *Evaluator) AskVictims(ctx context.Context) []waiting.Device {
 	st := ev.Cluster.Status()
-	return ev.victimsIn(ev.AskNode.All(ctx, &st))
+	return ev.victimsIn(ev.AskPeers(ctx, &st))
 }
 
 // CountVictims returns the number of devices without an address, given the reports of the other nodes.

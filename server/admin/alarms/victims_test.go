@@ -80,7 +80,7 @@ func (s rack) fill(leases byte) {
 }
 
 // verdict returns the alarms, and the number of devices without an address, on which all views must agree.
-func (s rack) verdict(peer alarms.AskNode) string {
+func (s rack) verdict(peer func(context.Context, storage.NodeID) (alarms.NodeReport, error)) string {
 	s.T.Helper()
 	conn := admintest.ConnectWith(s.T, admintest.Answers{UnservedClients: s.UnservedNow(), WaitingDevices: s.WaitingNow(), AskNode: peer}.Fill(admin.Options{Cluster: s.Cluster, Sources: s}))
 	st, err := adminv1.NewClusterServiceClient(conn).GetStatus(admintest.Deadline(s.T), &adminv1.GetStatusRequest{AllNodes: true})

@@ -72,7 +72,7 @@ func (s *Service) findDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	asked := make(chan []alarms.SharedAddress, 1)
 	go func() { // A silent node then delays the search only once.
 		st := s.Cluster.Status()
-		asked <- s.Evaluator.SharedAddresses(s.Evaluator.AskNode.All(ctx, &st))
+		asked <- s.Evaluator.SharedAddresses(s.Evaluator.AskPeers(ctx, &st))
 	}()
 	found, partial := s.match(ctx, &now, wanted)
 	present := found.present(now.Now)

@@ -17,7 +17,7 @@ import (
 func serviceOf(c *admintest.Cluster) *devices.Service {
 	o := admintest.Answers{}.For(c)
 	b := api.Backend{Cluster: api.AuditedCluster{Cluster: c}, LastMessages: o.DHCP.LastMessages}
-	e := &alarms.Evaluator{Backend: b, Sources: o.Sources, AskNode: o.Host.AskNode, WaitingDevices: o.DHCP.WaitingDevices, SeenShared: o.DHCP.SeenShared}
+	e := &alarms.Evaluator{Backend: b, Sources: o.Sources, Host: o.Host, DHCP: o.DHCP}
 	return &devices.Service{Backend: b, Evaluator: e, Rosters: &devices.Rosters{}}
 }
 

@@ -84,7 +84,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		Nodes:        alarms.NodesOf(st),
 		Arbiter:      alarms.ArbiterOf(&st),
 	}
-	e := s.Evaluator.Exchanges()
+	e := s.Evaluator.DHCP.Exchanges()
 	resp.Exchanges, resp.Answers, resp.AnswerTime = e.Ended, e.Answered, durationpb.New(e.AnswerTime)
 	ahead := s.Evaluator.Outlook(&st, alarms.FreshForOperators)
 	resp.Losses, resp.UnjudgedSubnets = ahead.Losses(), ahead.Unjudged
@@ -102,7 +102,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	if req.GetAllNodes() {
 		var asked sync.WaitGroup // Both calls wait for a node that has just frozen.
 		asked.Go(func() { resp.Problems = s.Evaluator.List() })
-		reports = s.Evaluator.AskNode.All(ctx, &st)
+		reports = s.Evaluator.AskPeers(ctx, &st)
 		asked.Wait()
 		resp.Devices = s.countDevices(s.Evaluator.CountVictims(reports))
 	}
@@ -178,11 +178,11 @@ func (s *Service) ListForeignServers(ctx context.Context, req *adminv1.ListForei
 	if n, err := s.node(resp.NodeName); err == nil {
 		resp.NodeName = n.GetName()
 	}
-	list := s.Evaluator.Foreign()
+	list := s.Evaluator.DHCP.ForeignServers()
 	for i := range list {
 		f := &list[i]
 		out := &adminv1.ForeignServer{
-			Address: f.Addr.String(), Interface: f.Interface, LastReply: f.LastReply, Heard: f.Heard,
+			Address: f.Addr.String(), Interface: f.Interface, LastReply: f.Word(), Heard: f.Heard,
 			Named: f.Named, FirstSeen: timestamppb.New(f.First), LastSeen: timestamppb.New(f.Last),
 			Known: f.Known, Stray: server.IsStray(f.Heard, f.Named),
 			HardwareAddress: net.HardwareAddr(f.Hardware).String(), Node: resp.NodeName,
@@ -261,7 +261,7 @@ func (s *Service) Describe() *adminv1.ExamineNodeResponse {
 // unservedInterfaces returns the interfaces on which this node should serve clients but does not, sorted by
 // name.
 func (s *Service) unservedInterfaces() []*adminv1.ServedInterface {
-	why := s.Evaluator.Unserved()
+	why := s.Evaluator.DHCP.Unserved()
 	var out []*adminv1.ServedInterface
 	for _, name := range slices.Sorted(maps.Keys(why)) {
 		out = append(out, &adminv1.ServedInterface{Name: name, Trouble: why[name]})

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/alarms"
@@ -65,8 +66,8 @@ func TestListFindings_Nodes(t *testing.T) {
 	node := a.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	identity := func() (tls.Certificate, *x509.CertPool, error) { return node, a.Pool(), nil }
 	far := admintest.Serve(t, admintest.Answers{
-		Foreign: func() []alarms.ForeignServer {
-			return []alarms.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 3}}
+		Foreign: func() []server.ForeignServer {
+			return []server.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 3}}
 		},
 	}.Fill(admin.Options{Cluster: c, Listen: "127.0.0.1:0", Identity: identity}))
 	conn := admintest.ConnectWith(t, admintest.Answers{
