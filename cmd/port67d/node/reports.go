@@ -40,11 +40,8 @@ func encodeWaiting(devices []waiting.Device) *peerv1.WaitingDevices {
 	return out
 }
 
-// decodeWaiting reverses encodeWaiting. The result is nil only if list is nil.
+// decodeWaiting reverses encodeWaiting.
 func decodeWaiting(list *peerv1.WaitingDevices) []waiting.Device {
-	if list == nil {
-		return nil
-	}
 	devices := make([]waiting.Device, len(list.GetDevices()))
 	for i, d := range list.GetDevices() {
 		cause := waiting.Cause{
