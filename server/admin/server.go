@@ -323,8 +323,8 @@ func (s *Server) serve(ctx context.Context, group *errgroup.Group, l net.Listene
 // newEvents returns the service for events. Its streams end when stopping is closed.
 func (s *Server) newEvents(stopping <-chan struct{}) *events.Service {
 	return &events.Service{
-		Backend: s.backend, Evaluator: s.evaluator, Journal: s.opt.Cluster, Stopping: stopping, Followers: s.followers,
-		Missed: s.opt.Host.Missed, Test: s.opt.Host.TestReceiver,
+		Backend: s.backend, Evaluator: s.evaluator, Journal: s.opt.Cluster, Stopping: stopping,
+		Followers: s.followers, Missed: s.opt.Host.Missed, Test: s.opt.Host.TestReceiver,
 	}
 }
 
@@ -339,8 +339,8 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	forecasts := &devices.Explanations{Backend: b, Explainer: o.DHCP}
 	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.DHCP}
 	finding := &devices.Service{
-		Backend: b, Evaluator: s.evaluator, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
-		AskReport: o.Host.AskReport, Records: s.sources.Records, Rosters: &s.rosters,
+		Backend: b, Evaluator: s.evaluator, Journal: o.Cluster, Captures: messages, Others: far,
+		Forecasts: forecasts, AskReport: o.Host.AskReport, Records: s.sources.Records, Rosters: &s.rosters,
 	}
 	g := grpc.NewServer(append(first,
 		grpc.Creds(creds),
