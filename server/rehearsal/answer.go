@@ -173,13 +173,7 @@ func (a *Answer) add4(o dhcp4.Option) {
 
 // parse6 reads a DHCPv6 reply, which may be inside relay messages.
 func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
-	for len(b) >= RelayHeader6 && dhcp6.MessageType(b[0]) == dhcp6.RelayReply {
-		code, data, rest, ok := Cut6(b[RelayHeader6:])
-		for ok && code != opt6.RelayMessage {
-			code, data, rest, ok = Cut6(rest)
-		}
-		b = data
-	}
+	b = wire6.Unwrap(b)
 	if err := wire6.ParseInto(q, b); err != nil {
 		return err
 	}
@@ -222,12 +216,12 @@ func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 // temporaryOf returns the first temporary address in the options b, and whether b has an IA_TA. The server's
 // parser skips this obsolete option (V6-012).
 func temporaryOf(b []byte) (_ netip.Addr, found bool) {
-	for code, ia, rest, ok := Cut6(b); ok; code, ia, rest, ok = Cut6(rest) {
+	for code, ia := range wire6.Options(b) {
 		if code != opt6.IATA || len(ia) < 4 {
 			continue
 		}
 		found = true
-		for code, l, rest, ok := Cut6(ia[4:]); ok; code, l, rest, ok = Cut6(rest) {
+		for code, l := range wire6.Options(ia[4:]) {
 			if code == opt6.IAAddr && len(l) >= 24 && binary.BigEndian.Uint32(l[20:]) > 0 {
 				return netip.AddrFrom16([16]byte(l)), true
 			}

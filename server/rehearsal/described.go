@@ -3,17 +3,15 @@ package rehearsal
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"net/netip"
-	"slices"
 
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
 	"port67/server/dhcp6/wire6"
 	"port67/server/diag/explain"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/option/opt6"
 )
 
 // Description is the first message of a client, in either protocol, without the client's link.
@@ -62,7 +60,7 @@ func (d *Description) encode4(relay, own netip.Addr) []byte {
 	for _, o := range d.Options {
 		q.Options.Append(uint8(o.Code), o.Data)
 	}
-	info := d.agent().Info4()
+	info := d.RelayInfo()
 	switch {
 	case d.BOOTP:
 		return encodeQuery(&q, 0, info, netip.Addr{})
@@ -74,26 +72,31 @@ func (d *Description) encode4(relay, own netip.Addr) []byte {
 
 // encode6 returns the DHCPv6 message (RFC 9915 §8, §9, §21).
 func (d *Description) encode6(relay netip.Addr) []byte {
-	b := wire6.AppendOption([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6.ClientID, d.DUID)
-	ia := func() []byte { return append(binary.BigEndian.AppendUint32(nil, d.IAID), make([]byte, 8)...) }
-	addresses, prefixes, lifetimes := ia(), ia(), make([]byte, 8)
-	if a := d.Asked.Addr.AsSlice(); d.Asked.Bits > 0 {
-		prefixes = wire6.AppendOption(prefixes, 26, slices.Concat(lifetimes, []byte{d.Asked.Bits}, a))
-	} else if a != nil {
-		addresses = wire6.AppendOption(addresses, 5, slices.Concat(a, lifetimes))
+	addresses := dhcp6.ReplyIA{Kind: dhcp6.IANA, IAID: d.IAID}
+	prefixes := dhcp6.ReplyIA{Kind: dhcp6.IAPD, IAID: d.IAID}
+	asked := []dhcp6.Lease{{Addr: d.Asked.Addr, Bits: d.Asked.Bits}}
+	if d.Asked.Bits > 0 {
+		prefixes.Leases = asked
+	} else if d.Asked.Addr.IsValid() {
+		addresses.Leases = asked
 	}
-	if d.Inform {
-		b[0] = byte(dhcp6.InformationRequest)
-	} else if b = wire6.AppendOption(b, uint16(dhcp6.IANA), addresses); d.Delegation {
-		b = wire6.AppendOption(b, uint16(dhcp6.IAPD), prefixes)
+	m := dhcp6.Message{Type: dhcp6.Solicit, XID: 1, ClientID: d.DUID}
+	switch {
+	case d.Inform:
+		m.Type = dhcp6.InformationRequest
+	case d.Delegation:
+		m.IAs = []dhcp6.ReplyIA{addresses, prefixes}
+	default:
+		m.IAs = []dhcp6.ReplyIA{addresses}
 	}
 	for _, o := range d.Options {
-		b = wire6.AppendOption(b, o.Code, o.Data)
+		m.Options = append(m.Options, dhcp6.Option(o))
 	}
+	b := wire6.Encode(&m, nil)
 	if !relay.IsValid() {
 		return b
 	}
-	return d.agent().Forward6(b, relay, d.Hardware)
+	return wire6.Agent(d.agent()).Forward(b, relay, d.Hardware)
 }
 
 // DUIDOf returns the DUID-LL for an Ethernet address or a GUID (RFC 9915 §11.4).
@@ -105,10 +108,10 @@ func DUIDOf(hardware []byte) []byte {
 }
 
 // RelayInfo returns option 82 of the described client. It may be empty.
-func (d *Description) RelayInfo() []byte { return d.agent().Info4() }
+func (d *Description) RelayInfo() []byte { return d.agent().Info() }
 
-func (d *Description) agent() Agent {
-	return Agent{CircuitID: d.CircuitID, RemoteID: d.RemoteID, RelayID: d.RelayID}
+func (d *Description) agent() wire4.Agent {
+	return wire4.Agent{CircuitID: d.CircuitID, RemoteID: d.RemoteID, RelayID: d.RelayID}
 }
 
 // Trial is the answer that a message would get, with its reasons.

@@ -112,9 +112,9 @@ func (s *Stage) Accept(m *Message, offer *Answer) Message {
 	out, ok := s.Reboot(m, offer.Leases[0].Addr)
 	if m.IsIPv6() {
 		start := wire6.AppendOption([]byte{byte(dhcp6.Request), 0, 0, 2}, opt6.ServerID, []byte(offer.Server))
-		out.Payload = Rewrite6(m.Payload, start, nil)
-	} else if ok { // The option replaces the end marker.
-		out.Payload = append(Append4(out.Payload[:len(out.Payload)-1], opt4.ServerID, []byte(offer.Server)), 255)
+		out.Payload = wire6.Rewrite(m.Payload, start, nil)
+	} else if ok {
+		out.Payload = wire4.AddOption(out.Payload, opt4.ServerID, []byte(offer.Server))
 	}
 	return out
 }

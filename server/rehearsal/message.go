@@ -92,7 +92,7 @@ func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 	out := Message{Payload: m.Payload, Ingress: m.Ingress, Assumed: m.Assumed}
 	if m.IsIPv6() {
 		without := map[uint16][]byte{opt6.ServerID: nil, opt6.RapidCommit: nil}
-		out.Payload = Rewrite6(m.Payload, []byte{byte(dhcp6.Solicit)}, without)
+		out.Payload = wire6.Rewrite(m.Payload, []byte{byte(dhcp6.Solicit)}, without)
 		return out
 	}
 	q := &s.parser.v4
@@ -157,5 +157,5 @@ func encodeQuery(q *dhcp4.Query, t dhcp4.MessageType, info []byte, a netip.Addr)
 	if len(info) > 0 {
 		out.Options.Append(opt4.RelayInfo, info)
 	}
-	return Encode4(&out)
+	return wire4.EncodeRequest(&out)
 }

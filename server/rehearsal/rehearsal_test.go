@@ -8,10 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6/wire6"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 	"port67/storage/option/opt6"
 )
 
@@ -143,7 +145,7 @@ func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
 		m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
 			netip.MustParseAddr("10.67.0.12"))
 		if c.asks != "" {
-			m.Payload = append(Append4(m.Payload[:len(m.Payload)-1], 55, []byte(c.asks)), 255)
+			m.Payload = wire4.AddOption(m.Payload, opt4.ParameterList, []byte(c.asks))
 		}
 		before := old.Play(&m)
 		if got := findings(stageOf(t, nil, dns, c.after), &m, &before); got != c.want {
@@ -310,7 +312,8 @@ func TestCompare_RemedyNamesTheKeyThatDecides(t *testing.T) {
 		old := stageOf(t, nil, subnet, c.before+rapid)
 		m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
 			netip.MustParseAddr("10.67.0.12"))
-		m.Payload = append(Append4(m.Payload[:len(m.Payload)-1], 51, []byte{0, 0, 7, 8}), 80, 0, 255)
+		m.Payload = wire4.AddOption(m.Payload, opt4.LeaseTime, []byte{0, 0, 7, 8})
+		m.Payload = wire4.AddOption(m.Payload, opt4.RapidCommit, nil)
 		before := old.Play(&m)
 		if got := findings(stageOf(t, nil, subnet, c.after+rapid), &m, &before); !strings.HasSuffix(got, c.want) {
 			t.Errorf("from %s to %s: got %q, want %q", c.before, c.after, got, c.want)

@@ -207,6 +207,7 @@ func (d *messageBuilder) datagram() (server.Datagram, error) {
 	if err != nil {
 		return in, err
 	}
+	const ciaddrAt, giaddrAt, packetMin = 12, 24, 240 // The rest of the packet may be malformed (RFC 2131 §2).
 	if packet := d.req.GetPacket(); len(packet) >= packetMin {
 		if g := netip.AddrFrom4([4]byte(packet[giaddrAt:])); !d.giaddr.IsValid() && !g.IsUnspecified() {
 			d.giaddr = g
@@ -430,7 +431,7 @@ func (d *messageBuilder) ingress6(in *server.Datagram) error {
 	}
 	agent, err := d.agent()
 	in.Ingress.Src = netip.AddrPortFrom(from, 547)
-	in.Payload = agent.Forward6(in.Payload, link, []byte(hardware))
+	in.Payload = wire6.Agent(agent).Forward(in.Payload, link, []byte(hardware))
 	return err
 }
 

@@ -23,20 +23,12 @@ import (
 	"port67/server/dhcp6"
 	"port67/server/dhcp6/wire6"
 	"port67/server/diag/lastseen"
-	"port67/server/rehearsal"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/option"
 	"port67/storage/option/opt4"
-)
-
-// Offsets of the fields of a message (RFC 2131 §2), and minimum message sizes.
-const (
-	ciaddrAt  = 12
-	giaddrAt  = 24
-	packetMin = 240
-	bootpSize = 300
+	"port67/storage/option/opt6"
 )
 
 // draft is a message under construction.
@@ -99,12 +91,11 @@ func (d *messageBuilder) message(ciaddr netip.Addr) ([]byte, error) {
 	d.others(m)
 	agent, err := d.agent()
 	m.fail(err)
-	if info := agent.Info4(); len(info) > 0 {
+	if info := agent.Info(); len(info) > 0 {
 		m.Options.Append(opt4.RelayInfo, info)
 	}
 	d.inherit(m)
-	b := rehearsal.Encode4(&m.Query)
-	return append(b, make([]byte, max(0, bootpSize-len(b)))...), m.err
+	return wire4.Pad(wire4.EncodeRequest(&m.Query)), m.err
 }
 
 // client writes the client's hardware address and client identifier.
@@ -217,7 +208,7 @@ func valueOf(def option.Def, text string) any {
 }
 
 // agent returns the identifiers that the relay agent adds.
-func (d *messageBuilder) agent() (a rehearsal.Agent, err error) {
+func (d *messageBuilder) agent() (a wire4.Agent, err error) {
 	for _, s := range []struct {
 		field, text string
 		to          *[]byte
@@ -453,9 +444,8 @@ func (d *messageBuilder) repeats6() bool {
 // repeated6 returns the client's last message as a SOLICIT, with its ingress.
 func (d *messageBuilder) repeated6() (in server.Datagram, err error) {
 	m := d.model
-	const serverID = 2 // RFC 9915 §21.3
 	start := append([]byte{byte(dhcp6.Solicit)}, explainXID[:3]...)
-	in.Payload = rehearsal.Rewrite6(m.Payload, start, map[uint16][]byte{serverID: nil})
+	in.Payload = wire6.Rewrite(m.Payload, start, map[uint16][]byte{opt6.ServerID: nil})
 	if !m.Relay.IsValid() {
 		in.Ingress.Hardware = m.Hardware
 		return in, d.ingress6(&in)

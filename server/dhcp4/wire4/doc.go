@@ -2,7 +2,8 @@
 // (RFC 951, RFC 2131 §2, RFC 2132, RFC 3396). It is lenient in what it accepts, because real clients are
 // careless, and strict in what it sends, because real clients are fragile.
 //
-// Read parse.go, then encode.go. This file has the layout of the fixed header.
+// Read parse.go, then encode.go. This file has the layout of the fixed header. request.go builds the messages
+// of clients that do not really send them, for explanations and rehearsals.
 //
 // # The boot file option
 //

@@ -48,7 +48,7 @@ const (
 // terminates them (V4-049).
 func Encode(m dhcp4.Message, buf []byte) (payload []byte, dropped []uint8) {
 	start := len(buf)
-	buf = appendHeader(slices.Grow(buf, maxSizeUsual), &m)
+	buf = appendHeader(slices.Grow(buf, maxSizeUsual), bootReply, &m)
 	if len(m.Options) > 0 {
 		buf = append(buf, magicCookie...)
 		agent, fits := agentInfo(&m)
@@ -88,9 +88,9 @@ func Encode(m dhcp4.Message, buf []byte) (payload []byte, dropped []uint8) {
 }
 
 // appendHeader appends the fixed header of m.
-func appendHeader(buf []byte, m *dhcp4.Message) []byte {
+func appendHeader(buf []byte, op byte, m *dhcp4.Message) []byte {
 	var h [headerLen]byte
-	h[opAt], h[hTypeAt], h[hLenAt], h[hopsAt] = bootReply, m.HType, m.HLen, m.Hops
+	h[opAt], h[hTypeAt], h[hLenAt], h[hopsAt] = op, m.HType, m.HLen, m.Hops
 	binary.BigEndian.PutUint32(h[xidAt:], m.XID)
 	binary.BigEndian.PutUint16(h[secsAt:], m.Secs)
 	binary.BigEndian.PutUint16(h[flagsAt:], m.Flags)

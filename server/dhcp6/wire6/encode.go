@@ -8,7 +8,7 @@ import (
 	"port67/storage/option/opt6"
 )
 
-// Encode appends the reply m to buf, wrapped in one message per relay agent, and returns the extended buffer.
+// Encode appends m to buf, wrapped in one RELAY-REPL per relay agent, and returns the extended buffer.
 // Nothing is omitted, because IPv6 fragments long datagrams and every client can reassemble 1500 octets
 // (RFC 8200 §5).
 func Encode(m *dhcp6.Message, buf []byte) []byte {

@@ -2,6 +2,9 @@
 // (RFC 9915 §8, §9 and §21). A malformed part invalidates only its option or IA. The whole message is dropped
 // only if its client or its return path would be uncertain.
 //
+// Explanations and rehearsals need the messages of clients that do not really send them. Encode builds these
+// messages too, and request.go relays and rewrites them.
+//
 // This package is a codec.
 package wire6
 
@@ -9,6 +12,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"net/netip"
 	"slices"
 
@@ -157,6 +161,17 @@ func cut(b []byte) (o dhcp6.Option, rest []byte, ok bool) {
 		return o, nil, false
 	}
 	return dhcp6.Option{Code: binary.BigEndian.Uint16(b), Data: b[4:end:end]}, b[end:], true
+}
+
+// Options yields the code and the value of each option in b, and stops at the first truncated option. The
+// values point into b.
+func Options(b []byte) iter.Seq2[uint16, []byte] {
+	return func(yield func(uint16, []byte) bool) {
+		o, rest, ok := cut(b)
+		for ok && yield(o.Code, o.Data) {
+			o, rest, ok = cut(rest)
+		}
+	}
 }
 
 // parseOptions reads the options of the client's message.
