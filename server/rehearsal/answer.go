@@ -133,7 +133,7 @@ func (a *Answer) parse4(q *dhcp4.Query, b []byte) error {
 		if q.Type == dhcp4.OfferMsg {
 			a.Kind = Offer
 		}
-		if t, _ := q.Options.Get(51); len(t) == 4 {
+		if t, _ := q.Options.Get(opt4.LeaseTime); len(t) == 4 {
 			a.LeaseTime = lease.Seconds(binary.BigEndian.Uint32(t))
 		}
 	}
@@ -155,16 +155,20 @@ func byCode(a, b Option) int {
 
 // add4 adds a DHCPv4 option in its neutral form.
 func (a *Answer) add4(o dhcp4.Option) {
+	const dumpFile, nisDomain, nisPlusDomain, proxyURL = 14, 40, 64, 252
 	switch o.Code {
-	case 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 61, 80, 82, 90, 97, 118, 145:
+	case opt4.RequestedAddress, opt4.LeaseTime, opt4.Overload, opt4.MessageType, opt4.ServerID,
+		opt4.ParameterList, opt4.Message, opt4.MaxSize, opt4.T1, opt4.T2, opt4.ClientID, opt4.RapidCommit,
+		opt4.RelayInfo, opt4.Authentication, opt4.MachineID, opt4.SubnetSelection, opt4.NonceCapable:
 		return
-	case 12, 14, 15, 17, 18, 40, 60, 64, 66, 67, 252: // Some servers end a text with a NUL.
-		o.Data = bytes.TrimRight(o.Data, "\x00")
+	case opt4.Hostname, dumpFile, opt4.DomainName, opt4.RootPath, opt4.ExtensionsPath, nisDomain,
+		opt4.VendorClass, nisPlusDomain, opt4.TFTPServer, opt4.BootFile, proxyURL:
+		o.Data = bytes.TrimRight(o.Data, "\x00") // Some servers end a text with a NUL.
 	}
 	switch {
-	case o.Code == 66 && (a.ServerName == "" || a.ServerName == string(o.Data)):
+	case o.Code == opt4.TFTPServer && (a.ServerName == "" || a.ServerName == string(o.Data)):
 		a.ServerName = string(o.Data)
-	case o.Code == 67 && (a.BootFile == "" || a.BootFile == string(o.Data)):
+	case o.Code == opt4.BootFile && (a.BootFile == "" || a.BootFile == string(o.Data)):
 		a.BootFile = string(o.Data)
 	default:
 		a.Options = append(a.Options, Option{uint16(o.Code), o.Data})
@@ -202,9 +206,11 @@ func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 		a.Kind = Refusal
 		return nil
 	}
+	const authentication = 11
 	for _, o := range q.Options {
 		switch o.Code {
-		case 7, 8, 11, 12, opt6.Status, opt6.RapidCommit, 20:
+		case opt6.Preference, opt6.Elapsed, authentication, opt6.Unicast, opt6.Status, opt6.RapidCommit,
+			opt6.ReconfAccept:
 		default:
 			a.Options = append(a.Options, Option{o.Code, o.Data})
 		}

@@ -17,6 +17,7 @@ import (
 	"port67/server/diag/explain"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
 )
 
 // Cause is the reason for a difference.
@@ -265,7 +266,8 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		}
 	}
 	c := s.configuredCause(o, d)
-	if d.code == 1 && !o.After.IPv6 && c.Remedy == d.keepValue() { // A mask must not contradict its subnet.
+	// A mask must not contradict its subnet.
+	if d.code == opt4.SubnetMask && !o.After.IPv6 && c.Remedy == d.keepValue() {
 		c.Remedy = "If the client needs the old mask, correct the prefix of its subnet."
 	}
 	return c
@@ -285,7 +287,8 @@ func (s *Stage) configuredCause(o *Observation, d *Difference) Cause {
 		return c
 	}
 	var line explain.OptionLine
-	code := cmp.Or(d.code, map[string]uint16{WhatServerName: 66, WhatBootFile: 67}[d.What])
+	fieldCodes := map[string]uint16{WhatServerName: opt4.TFTPServer, WhatBootFile: opt4.BootFile}
+	code := cmp.Or(d.code, fieldCodes[d.What])
 	if !o.After.IPv6 && (d.code != 0 || code != 0 && d.After == "") {
 		for _, l := range x.Options() {
 			if uint16(l.Code) == code {
@@ -302,11 +305,11 @@ func (s *Stage) configuredCause(o *Observation, d *Difference) Cause {
 		c.Why = fmt.Sprintf("Class %s has the old value, but its test does not match the client.", c.Class) +
 			inClasses(classes)
 		c.Remedy = "Correct the test of the class."
-	case d.After == "" && d.code == 12 && line.Value == "" && namesAddress(d.Before, o.Before):
+	case d.After == "" && d.code == opt4.Hostname && line.Value == "" && namesAddress(d.Before, o.Before):
 		c.Keyword, c.Why = CauseUnsupported, "The old server makes a name from the address, and Port67 does not."
 		c.Remedy = "If the client needs the name, add a reservation with hostname."
-	case d.After == "" && d.code == 60 && strings.HasPrefix(line.Value, "PXEClient") &&
-		o.After.option(43) == nil:
+	case d.After == "" && d.code == opt4.VendorClass && strings.HasPrefix(line.Value, "PXEClient") &&
+		o.After.option(opt4.VendorOptions) == nil:
 		c.Keyword = CauseNotSet
 		c.Why = "Port67 sends this value only with option 43, because firmware would otherwise ask the node for " +
 			"its boot file on port 4011."
@@ -341,7 +344,7 @@ func decisiveRequest(o *Observation, x *explain.Explanation) lease.Seconds {
 	if o.After.IPv6 || x.Trace.Effective == nil {
 		return 0
 	}
-	data, _ := x.Query.Options.Get(51)
+	data, _ := x.Query.Options.Get(opt4.LeaseTime)
 	if len(data) != 4 {
 		return 0
 	}
@@ -365,7 +368,7 @@ func limitFor(o *Observation, asked lease.Seconds) string {
 func (d *Difference) withhold(a *Answer, e *config.Effective) string {
 	what, code := d.What, d.code
 	if what == WhatServerName && e != nil && e.ServerName == "" {
-		what, code = "tftp-server-name", 66
+		what, code = "tftp-server-name", opt4.TFTPServer
 	}
 	if code != 0 && !a.IPv6 && !sets(e, code) { // The server derives the option.
 		return "If the client must not get " + what + ", list it under never-send in the client's reservation or " +
@@ -397,7 +400,8 @@ func namesAddress(name string, a *Answer) bool {
 // adds to the configured routes.
 func gainsDefaultRoute(o *Observation, code uint16, e *config.Effective) bool {
 	was, is := o.Before.option(code), o.After.option(code)
-	return (code == 121 || code == 249) && !o.After.IPv6 && e != nil && e.Layout.AddDefaultTo121 &&
+	return (code == opt4.Routes || code == opt4.MSRoutes) && !o.After.IPv6 &&
+		e != nil && e.Layout.AddDefaultTo121 &&
 		len(was) > 0 && len(is) == len(was)+5 && bytes.HasPrefix(is, was) && is[len(was)] == 0
 }
 
@@ -414,10 +418,10 @@ func (s *Stage) classWith(o *Observation, d *Difference, x *explain.Explanation,
 		case WhatLeaseTime:
 			return e.LeaseTime(0) == o.Before.LeaseTime
 		case WhatBootFile:
-			data, _ := e.Option(67)
+			data, _ := e.Option(opt4.BootFile)
 			return e.BootFile == d.Before || string(data) == d.Before
 		case WhatServerName:
-			data, _ := e.Option(66)
+			data, _ := e.Option(opt4.TFTPServer)
 			return e.ServerName == d.Before || string(data) == d.Before
 		case WhatNextServer:
 			return e.NextServer == o.Before.NextServer

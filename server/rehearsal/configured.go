@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp4"
 	"port67/storage/config"
+	"port67/storage/option/opt4"
 )
 
 // Configured returns the settings at some levels, and the host name of r, as an answer to a client of these
@@ -26,10 +27,10 @@ func Configured(c *config.Compiled, sub *config.CompiledSubnet, pool *config.Com
 		}
 		named := r != nil && r.Hostname != ""
 		if named {
-			a.add4(dhcp4.Option{Code: 12, Data: []byte(r.Hostname)})
+			a.add4(dhcp4.Option{Code: opt4.Hostname, Data: []byte(r.Hostname)})
 		}
 		for _, o := range e.Options {
-			if !e.NeverSend[o.Code] && (o.Code != 12 || !named) {
+			if !e.NeverSend[o.Code] && (o.Code != opt4.Hostname || !named) {
 				a.add4(dhcp4.Option{Code: o.Code, Data: o.Data})
 			}
 		}

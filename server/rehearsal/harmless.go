@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"port67/server/dhcp4/wire4"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // This file lists the differences between two servers' answers that no client notices. Each Kind has a
@@ -69,7 +71,8 @@ func (c *Comparer) readQuery() bool { return wire4.ParseInto(&c.query, c.after.q
 func (c *Comparer) harmlessNextServer() Benign {
 	switch b, a := c.before, c.after; {
 	case string(b.NextServer.AsSlice()) != b.Server:
-	case a.nextNode && !bytes.HasPrefix(b.option(17), []byte("/")): // Such a root is on the next server.
+	// A root path that begins with a slash is on the next server.
+	case a.nextNode && !bytes.HasPrefix(b.option(opt4.RootPath), []byte("/")):
 		return BenignOwnServer
 	case b.BootFile == "" && a.BootFile == "" && b.NextServer.IsValid() && !c.loadsFile():
 		return BenignNoFile
@@ -86,21 +89,21 @@ func (c *Comparer) loadsFile() bool {
 		return false
 	}
 	wanted, _ := q.Wanted()
-	vendor, _ := q.Options.Get(60)
-	_, architecture := q.Options.Get(93)
+	vendor, _ := q.Options.Get(opt4.VendorClass)
+	_, architecture := q.Options.Get(opt4.Architecture)
 	loader := func(name string) bool { return bytes.HasPrefix(vendor, []byte(name)) }
 	asks := func(code uint8) bool { return slices.Contains(wanted, code) }
 	switch {
-	case q.Type == 0 || len(q.File) > 0 || old.option(17) != nil || slices.ContainsFunc([]string{
+	case q.Type == 0 || len(q.File) > 0 || old.option(opt4.RootPath) != nil || slices.ContainsFunc([]string{
 		"U-Boot", "barebox", "Etherboot", "onie_vendor", "Linux ipconfig", "anaconda",
 	}, loader):
 		return true
 	case q.Firmware():
-		return old.nextNode || old.option(43) != nil
-	case asks(13) || asks(67):
-		return old.nextNode || architecture || asks(150)
+		return old.nextNode || old.option(opt4.VendorOptions) != nil
+	case asks(opt4.BootSize) || asks(opt4.BootFile):
+		return old.nextNode || architecture || asks(opt4.TFTPAddresses)
 	}
-	return architecture || asks(66) || asks(150)
+	return architecture || asks(opt4.TFTPServer) || asks(opt4.TFTPAddresses)
 }
 
 // harmlessServerName judges a server name that repeats the next server. Boot firmware prefers the next
@@ -114,7 +117,8 @@ func (c *Comparer) harmlessServerName() Benign {
 	}
 	if c.after.ServerName == "" && c.before.BootFile == "" && c.readQuery() && !c.query.Firmware() {
 		wanted, listed := c.query.Wanted()
-		if listed && !slices.Contains(wanted, 66) && !slices.Contains(wanted, 67) && !c.loadsFile() {
+		if listed && !slices.Contains(wanted, opt4.TFTPServer) && !slices.Contains(wanted, opt4.BootFile) &&
+			!c.loadsFile() {
 			return BenignNotAsked
 		}
 	}
@@ -129,7 +133,7 @@ func (c *Comparer) harmlessOption(code uint16, was, is []Option) Benign {
 	switch {
 	case isFQDN(ipv6, code) && c.newName(was) == c.newName(is):
 		return BenignDNSUpdates
-	case ipv6 && code == 16 && httpBoot(was) && httpBoot(is):
+	case ipv6 && code == opt6.VendorClass && httpBoot(was) && httpBoot(is):
 		return BenignHTTPClass
 	case ipv6:
 		return NotBenign
@@ -141,7 +145,9 @@ func (c *Comparer) harmlessOption(code uint16, was, is []Option) Benign {
 	return harmlessChange(code, was[0].Data, is[0].Data)
 }
 
-func isFQDN(ipv6 bool, code uint16) bool { return ipv6 && code == 39 || !ipv6 && code == 81 }
+func isFQDN(ipv6 bool, code uint16) bool {
+	return ipv6 && code == opt6.FQDN || !ipv6 && code == opt4.FQDN
+}
 
 // newName returns the first label of an FQDN option, which a client may adopt as its host name. It returns
 // "" if the client has sent that label itself (RFC 4702 §2, RFC 4704 §4).
@@ -172,11 +178,11 @@ func firstLabel(name []byte) string {
 // harmlessAddition judges an additional DHCPv4 option.
 func (c *Comparer) harmlessAddition(code uint16, is []byte) Benign {
 	switch {
-	case code == 28 && c.isBroadcast(is):
+	case code == opt4.Broadcast && c.isBroadcast(is):
 		return BenignFromSubnet
-	case code == 249 && bytes.Equal(c.before.option(121), is):
+	case code == opt4.MSRoutes && bytes.Equal(c.before.option(opt4.Routes), is):
 		return BenignSameRoutes
-	case code == 12 && c.before.Kind == Offer && c.before.query == nil && c.readQuery() &&
+	case code == opt4.Hostname && c.before.Kind == Offer && c.before.query == nil && c.readQuery() &&
 		c.query.Hostname() != "":
 		return BenignOfferedName // dnsmasq offers no name that contradicts the client's, but grants it.
 	}
@@ -186,17 +192,18 @@ func (c *Comparer) harmlessAddition(code uint16, is []byte) Benign {
 // isBroadcast reports whether data is the broadcast address that the client computes without option 28. A
 // client that requests only settings has configured its addresses itself.
 func (c *Comparer) isBroadcast(data []byte) bool {
-	mask, number := c.after.option(1), binary.BigEndian.Uint32
+	mask, number := c.after.option(opt4.SubnetMask), binary.BigEndian.Uint32
 	return c.after.Kind == Information || c.after.HasAddress() && len(data) == 4 && len(mask) == 4 &&
 		number(data) == number(c.after.Leases[0].Addr.AsSlice())|^number(mask)
 }
 
 // harmlessChange judges another value of a DHCPv4 option.
 func harmlessChange(code uint16, was, is []byte) Benign {
+	end := []byte{opt4.End}
 	switch {
-	case code == 43 && bytes.Equal(bytes.TrimSuffix(was, []byte{255}), bytes.TrimSuffix(is, []byte{255})):
+	case code == opt4.VendorOptions && bytes.Equal(bytes.TrimSuffix(was, end), bytes.TrimSuffix(is, end)):
 		return BenignEndMarker
-	case (code == 12 || code == 15) && bytes.EqualFold(was, is):
+	case (code == opt4.Hostname || code == opt4.DomainName) && bytes.EqualFold(was, is):
 		return BenignLetterCase
 	}
 	return NotBenign
@@ -212,12 +219,12 @@ func (c *Comparer) harmlessOmission(code uint16, was []byte) Benign {
 	own := firstLabel([]byte(c.query.Hostname()))
 	wanted, listed := c.query.Wanted()
 	switch {
-	case code == 12 && (firstLabel(was) == firstLabel(sent) || firstLabel(was) == own),
-		code == 60 && bytes.Equal(was, sent) && !c.query.Firmware():
+	case code == opt4.Hostname && (firstLabel(was) == firstLabel(sent) || firstLabel(was) == own),
+		code == opt4.VendorClass && bytes.Equal(was, sent) && !c.query.Firmware():
 		return BenignRepeated
-	case code == 28 && c.isBroadcast(was):
+	case code == opt4.Broadcast && c.isBroadcast(was):
 		return BenignFromSubnet
-	case code == 12 && own != "" && listed && !slices.Contains(wanted, 12):
+	case code == opt4.Hostname && own != "" && listed && !slices.Contains(wanted, opt4.Hostname):
 		return BenignNotAsked
 	}
 	return NotBenign

@@ -21,6 +21,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt6"
 )
 
 // Explanations implements ExplainService.
@@ -385,7 +386,7 @@ func (d *messageBuilder) datagram6() (in server.Datagram, err error) {
 	}
 	if name := d.req.GetHostname(); name != "" {
 		fqdn := append([]byte{0}, dhcp.HostnameLabels(name)...) // No flags (RFC 4704 §4.1).
-		m.Options = append(m.Options, dhcp6.Option{Code: 39, Data: fqdn})
+		m.Options = append(m.Options, dhcp6.Option{Code: opt6.FQDN, Data: fqdn})
 	}
 	in.Payload = wire6.Encode(&m, nil)
 	if d.model != nil && d.repeats6() {

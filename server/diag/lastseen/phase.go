@@ -49,7 +49,7 @@ func phase6(q *dhcp6.Query) Phase {
 // architecture.
 func kind4(q *dhcp4.Query) uint16 {
 	var sum uint32
-	for _, code := range [...]uint8{55, opt4.VendorClass, 77, 93} {
+	for _, code := range [...]uint8{opt4.ParameterList, opt4.VendorClass, opt4.UserClass, opt4.Architecture} {
 		data, _ := q.Options.Get(code)
 		sum = crc32.Update(sum, crc32.IEEETable, data)
 	}
@@ -59,7 +59,7 @@ func kind4(q *dhcp4.Query) uint16 {
 // kind6 is kind4 for DHCPv6.
 func kind6(q *dhcp6.Query) uint16 {
 	var sum uint32
-	for _, code := range [...]uint16{6, opt6.VendorClass, 15, opt6.Architecture} {
+	for _, code := range [...]uint16{opt6.ORO, opt6.VendorClass, opt6.UserClass, opt6.Architecture} {
 		data, _ := q.Option(code)
 		sum = crc32.Update(sum, crc32.IEEETable, data)
 	}

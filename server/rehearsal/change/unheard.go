@@ -10,6 +10,8 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // host is a reservation of the current configuration, or a record.
@@ -62,7 +64,7 @@ func (h host) senders() (all []rehearsal.Description) {
 		all = append(all, rehearsal.Description{Hardware: hardware})
 	}
 	withID := func(id []byte) rehearsal.Description {
-		return rehearsal.Description{Options: []rehearsal.Option{{Code: 61, Data: id}}}
+		return rehearsal.Description{Options: []rehearsal.Option{{Code: opt4.ClientID, Data: id}}}
 	}
 	for i := 0; i < len(h.ClientID) && !h.ipv6(); i++ {
 		all = append(all, withID(h.ClientID[i]))
@@ -263,10 +265,11 @@ func (r *run) invent(h host, d rehearsal.Description, requested []byte, n int, p
 		if len(d.DUID) == 0 {
 			d.DUID = rehearsal.DUIDOf(d.Hardware)
 		}
-		d.Delegation, d.Options = h.Prefix.IsValid(), []rehearsal.Option{{Code: 6, Data: requested}}
+		d.Delegation, d.Options = h.Prefix.IsValid(), []rehearsal.Option{{Code: opt6.ORO, Data: requested}}
 	} else {
-		size := rehearsal.Option{Code: 57, Data: binary.BigEndian.AppendUint16(nil, lastseen.PayloadMax)}
-		d.Options = append(d.Options, size, rehearsal.Option{Code: 55, Data: requested})
+		size := binary.BigEndian.AppendUint16(nil, lastseen.PayloadMax)
+		d.Options = append(d.Options, rehearsal.Option{Code: opt4.MaxSize, Data: size},
+			rehearsal.Option{Code: opt4.ParameterList, Data: requested})
 	}
 	m := r.old.MessageOf(&d, h.sub)
 	in := &m.Ingress
@@ -282,7 +285,6 @@ func (r *run) invent(h host, d rehearsal.Description, requested []byte, n int, p
 // requested returns a request list with the options that the host can get now. Further options are left out,
 // because the host loses nothing by them.
 func (r *run) requested(h host, res *config.CompiledReservation) (list []byte) {
-	const hostname, ipv6Only = 12, 108 // A client that requests option 108 may get no address (RFC 8925).
 	codes, pools := []uint16{}, []*config.CompiledPool{nil}
 	if !h.Address.IsValid() {
 		pools = append(pools, h.sub.Pools...)
@@ -293,13 +295,13 @@ func (r *run) requested(h host, res *config.CompiledReservation) (list []byte) {
 		}
 	}
 	if !h.ipv6() {
-		list = []byte{1, hostname, 66, 67}
+		list = []byte{opt4.SubnetMask, opt4.Hostname, opt4.TFTPServer, opt4.BootFile}
 	}
 	slices.Sort(codes)
 	for _, code := range slices.Compact(codes) {
 		if h.ipv6() {
 			list = binary.BigEndian.AppendUint16(list, code)
-		} else if code != ipv6Only {
+		} else if code != opt4.V6OnlyPreferred { // A client that requests it may get no address (RFC 8925).
 			list = append(list, byte(code))
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/config/blocklist"
+	"port67/storage/option/opt4"
+	"port67/storage/option/opt6"
 )
 
 // Value is a configured value that the change replaces or removes.
@@ -316,7 +318,7 @@ func (r *run) answerKey(found []rehearsal.Difference) (k answerKey) {
 	b := append(append(r.scratch[:0], a.BootFile...), a.ServerName...)
 	b = append(a.NextServer.AppendTo(b), byte(a.Kind), byte(a.LeaseTime), byte(a.LeaseTime>>8))
 	for _, o := range a.Options {
-		if a.IPv6 && o.Code != 39 || !a.IPv6 && o.Code != 12 && o.Code != 81 {
+		if a.IPv6 && o.Code != opt6.FQDN || !a.IPv6 && o.Code != opt4.Hostname && o.Code != opt4.FQDN {
 			b = append(b, o.Data...)
 		}
 	}

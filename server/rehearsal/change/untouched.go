@@ -16,7 +16,7 @@ import (
 	"port67/storage/option/opt6"
 )
 
-// The options by which a message selects a link, and the DHCPv6 option that requests a DNS name.
+// subOptionLinkSelection is the sub-option by which a relay agent selects a link (RFC 3527).
 const subOptionLinkSelection = 5
 
 // noLink stands for the link of the clients whose link is unknown. They are always played.

@@ -108,9 +108,15 @@ func findOption(d *option.Definitions, e entry) (version, uint16, error) {
 // ofExchange reports whether an option of a client belongs to one exchange or has a key of its own.
 func ofExchange(v version, code uint16) bool {
 	if v == 4 {
-		return slices.Contains([]uint16{50, 52, 53, 54, opt4.ParameterList, 80, 82, 118}, code)
+		return slices.Contains([]uint16{
+			opt4.RequestedAddress, opt4.Overload, opt4.MessageType, opt4.ServerID, opt4.ParameterList,
+			opt4.RapidCommit, opt4.RelayInfo, opt4.SubnetSelection,
+		}, code)
 	}
-	return slices.Contains([]uint16{1, 2, 3, opt6.ORO, 8, 9, 14, 25}, code)
+	return slices.Contains([]uint16{
+		opt6.ClientID, opt6.ServerID, opt6.IANA, opt6.ORO, opt6.Elapsed, opt6.RelayMessage,
+		opt6.RapidCommit, opt6.IAPD,
+	}, code)
 }
 
 // set adds one key to the description, and returns the IP version that the key requires.

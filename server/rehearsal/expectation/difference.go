@@ -11,6 +11,7 @@ import (
 
 	"port67/server/dhcp4/wire4"
 	"port67/server/rehearsal"
+	"port67/storage/option/opt4"
 )
 
 // untestedMax is the maximum number of differences that Written.Untested describes one by one.
@@ -145,7 +146,7 @@ func (w *writer) setting(k *kind, s *sample, d *rehearsal.Difference) []entry {
 	}
 	if d.What == rehearsal.WhatLeaseTime && !s.message.IsIPv6() {
 		q, _ := wire4.Parse(s.message.Payload)
-		if wish, _ := q.Options.Get(51); len(wish) == 4 {
+		if wish, _ := q.Options.Get(opt4.LeaseTime); len(wish) == 4 {
 			k.client = append(k.client, entry{"options", "51", fmt.Sprint(binary.BigEndian.Uint32(wish))})
 		}
 	}

@@ -107,8 +107,8 @@ func (t *Traffic) read(s *sample, m *rehearsal.Message) (at []netip.Addr, ok boo
 		if wire6.ParseInto(q, m.Payload) != nil || s.inform != (q.Type == dhcp6.InformationRequest) {
 			return nil, false
 		}
-		vendor, _ := q.Option(16)
-		user, _ := q.Option(15)
+		vendor, _ := q.Option(opt6.VendorClass)
+		user, _ := q.Option(opt6.UserClass)
 		s.stage, at = string(vendor)+"\x00"+string(user), append(at, q.RelayAddress(m.Ingress.Src.Addr()))
 		for _, p := range slices.Concat(m.Ingress.Prefixes6, m.Ingress.Prefixes) {
 			at = append(at, p.Addr())
@@ -162,7 +162,7 @@ func (s *sample) describe(d *option.Definitions) (out []entry) {
 		add("duid", formatDUID(q.ClientID))
 	} else {
 		q, _ := wire4.Parse(s.message.Payload)
-		b, _ := q.Options.Get(82)
+		b, _ := q.Options.Get(opt4.RelayInfo)
 		hardware, info, options = string(q.Hardware()), string(b), describe4(d, &q)
 		if q.Relayed() {
 			relay = q.GIAddr
@@ -175,7 +175,9 @@ func (s *sample) describe(d *option.Definitions) (out []entry) {
 		add("message", "inform")
 	}
 	keys := map[uint8]string{
-		lease.SubOptionCircuitID: "circuit-id", lease.SubOptionRemoteID: "remote-id", 12: "relay-id",
+		lease.SubOptionCircuitID: "circuit-id",
+		lease.SubOptionRemoteID:  "remote-id",
+		lease.SubOptionRelayID:   "relay-id",
 	}
 	for ; len(info) >= 2 && len(info) >= 2+int(info[1]); info = info[2+int(info[1]):] {
 		if key := keys[info[0]]; key != "" {
@@ -231,7 +233,7 @@ func describe4(d *option.Definitions, q *dhcp4.Query) (out []entry) {
 			out = append(out, entry{key: texts[o.Code], value: string(o.Data)})
 		case o.Code == opt4.Architecture && len(o.Data) == 2:
 			out = append(out, entry{key: "arch", value: strconv.Itoa(int(binary.BigEndian.Uint16(o.Data)))})
-		case !ofExchange(4, uint16(o.Code)) && o.Code != 51:
+		case !ofExchange(4, uint16(o.Code)) && o.Code != opt4.LeaseTime:
 			others = append(others, entry{"options", d.Name(o.Code), d.Value(d.ByCode(o.Code), o.Data, "")})
 		}
 	}

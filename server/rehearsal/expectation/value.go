@@ -154,7 +154,7 @@ func (v *value) readOption(d *option.Definitions) (err error) {
 	if v.version, v.code, err = findOption(d, v.entry); err != nil {
 		return err
 	}
-	if v.code == 51 && v.version == 4 {
+	if v.code == opt4.LeaseTime && v.version == 4 {
 		return errors.New("the option is the lease time: use the key lease")
 	}
 	if !testable(v.version, v.code) {
@@ -175,8 +175,10 @@ func testable(v version, code uint16) bool {
 	if v == 6 {
 		return option6.Refused(code) == ""
 	}
-	return config.RefusedOption(uint8(code)) == "" &&
-		!slices.Contains([]uint16{50, 55, 57, opt4.ClientID, 80, 81, 82, 90, 97, 118, 145}, code)
+	return config.RefusedOption(uint8(code)) == "" && !slices.Contains([]uint16{
+		opt4.RequestedAddress, opt4.ParameterList, opt4.MaxSize, opt4.ClientID, opt4.RapidCommit, opt4.FQDN,
+		opt4.RelayInfo, opt4.Authentication, opt4.MachineID, opt4.SubnetSelection, opt4.NonceCapable,
+	}, code)
 }
 
 // decodeOption returns the value of the instances of one option, as in the configuration.
