@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,7 +53,7 @@ func (n *Node) returnVote(ctx context.Context) {
 func (s *service) Abstain(ctx context.Context, in *peerv1.AbstainRequest) (*peerv1.AbstainReply, error) {
 	n, id := s.n, callerOf(ctx)
 	process := n.health.Peer(id).Process
-	hasReported := process != "" && process == cmp.Or(in.GetProcess(), process)
+	hasReported := process != "" && process == in.GetProcess()
 	switch voters := n.members.Voters(); {
 	case !n.leader.current().ready || !hasReported: // The caller repeats the call.
 		return nil, toStatus(errNotLeader)

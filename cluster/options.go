@@ -90,7 +90,7 @@ type Options struct {
 	OnHandled func(from storage.NodeID, h AnswerNotice)
 	// OnConnected is called when the connection from another node opens or closes. It must not block.
 	OnConnected func(from storage.NodeID, is bool)
-	// HasHeard reports whether this node has received the client's message of an exchange; nil: unknown.
+	// HasHeard reports whether this node has received the client's message of an exchange; nil: never.
 	HasHeard func(h AnswerNotice) bool
 	// LastMessages answers another node's question about the last messages of clients; nil: none are known.
 	LastMessages func(*peerv1.LastMessagesRequest) *peerv1.LastMessagesReply

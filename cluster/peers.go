@@ -438,17 +438,14 @@ func (p *peers) heard(ctx context.Context, id storage.NodeID, h AnswerNotice) bo
 		return false
 	}
 	reply, err := client.Heard(ctx, &peerv1.HeardRequest{Exchange: h.proto()})
-	if status.Code(err) == codes.Unimplemented { // The node cannot tell, so it keeps its turn.
-		return true
-	}
 	return err == nil && reply.GetHeard()
 }
 
 // Heard is part of peerv1.PeerServer.
 func (s *service) Heard(ctx context.Context, in *peerv1.HeardRequest) (*peerv1.HeardReply, error) {
 	has := s.n.peers.hasHeard
-	if has == nil || in.GetExchange() == nil {
-		return nil, status.Error(codes.Unimplemented, "this node does not report which messages it has received")
+	if has == nil {
+		return &peerv1.HeardReply{}, nil
 	}
 	h := handledOf(in.GetExchange())
 	heard := has(h) || wallclock.Sleep(ctx, arrivalSkewMax) && has(h)

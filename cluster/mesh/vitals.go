@@ -10,7 +10,6 @@ import (
 	"port67/storage"
 )
 
-// toProto sets Leaves even if it is empty, because release 1.1.0 otherwise names no reason for an election.
 func toProto(v *leadership.Vitals) *peerv1.Vitals {
 	return &peerv1.Vitals{
 		Leader: string(v.Leader), Doubts: v.Doubts, Stalled: v.Stalled, Rejected: string(v.Rejected),

@@ -36,8 +36,7 @@ func Outlook(s *membership.Status, ticket string, reports map[storage.NodeID]Rep
 	whole := out.Obstacle == ""
 	for _, m := range members {
 		r, known := reports[m.Node.ID]
-		// A release without tickets cannot have the key, so a rolling upgrade is no fault.
-		if !known || !m.Alive || len(members) != 2 || !r.HasArbiter && m.Node.Level < feature.Tickets {
+		if !known || !m.Alive || len(members) != 2 {
 			continue
 		}
 		checked := r.standsFor(ticket)

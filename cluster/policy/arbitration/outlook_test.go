@@ -50,9 +50,10 @@ func TestOutlook_SaysWhoCanWinOrWhyNot(t *testing.T) {
 			func(c *outlookCase) { c.Members[1].Voter, c.Members[1].DiskLow = false, true },
 			"false [] [] n2 has no vote while its disk is nearly full",
 		},
-		"an older release": {func(c *outlookCase) {
-			c.Level, c.Members[1].Node.Level, c.n2, c.ticket = feature.Tickets-1, feature.Tickets-1, arbitration.Report{}, ""
-		}, "false [] [] the upgrade is not finalized"},
+		"a lower feature level": {
+			func(c *outlookCase) { c.Level, c.ticket = feature.Tickets-1, "" },
+			"false [] [] the upgrade is not finalized",
+		},
 		"three members": {
 			func(c *outlookCase) { c.Members = append(c.Members, membership.Member{Alive: true}) },
 			"false [] [] an arbiter works only for exactly two members",

@@ -23,7 +23,7 @@ const (
 // for those that match any other field.
 type Query struct {
 	// All also selects the earlier messages of clients. Hardware and Clients limit it to some senders, if one of
-	// them is set, but a node of release 1.1.0 ignores that limit.
+	// them is set.
 	All bool
 	// Brief omits the payload of a message that says no more than its lease. It makes All omit the earlier
 	// messages, and makes Renewals include the messages that say more.
