@@ -25,7 +25,7 @@ func TestApplyConfig_WhatOthersWrote(t *testing.T) {
 	}{
 		"made from the one before":        {&adminv1.ApplyConfigRequest{Source: line("1") + smaller()}, 1},
 		"like the one before":             {&adminv1.ApplyConfigRequest{Source: smaller(), Protect: true}, 1},
-		"a program of release 0.1.0":      {&adminv1.ApplyConfigRequest{Source: smaller()}, 0},
+		"without protect":                 {&adminv1.ApplyConfigRequest{Source: smaller()}, 0},
 		"only checked":                    {&adminv1.ApplyConfigRequest{Source: smaller(), Protect: true, ValidateOnly: true}, 1},
 		"permitted":                       {&adminv1.ApplyConfigRequest{Source: smaller(), Protect: true, Overwrite: true}, 0},
 		"made from the present one":       {&adminv1.ApplyConfigRequest{Source: line("2") + smaller()}, 0},
@@ -42,7 +42,7 @@ func TestApplyConfig_WhatOthersWrote(t *testing.T) {
 			diff, err := client.DiffConfig(admintest.Deadline(t), &adminv1.DiffConfigRequest{
 				Source: c.req.GetSource(), ExpectedRevision: c.req.ExpectedRevision,
 			})
-			permitted := c.req.GetOverwrite() || name == "a program of release 0.1.0"
+			permitted := c.req.GetOverwrite() || name == "without protect"
 			if err != nil || len(diff.GetOverwritten()) != c.lost && !permitted {
 				t.Errorf("compared: got %v, %v, want %d of others", diff.GetOverwritten(), err, c.lost)
 			}
@@ -113,7 +113,7 @@ func TestRollbackConfig_WhatOthersWrote(t *testing.T) {
 		t.Errorf("got %v, %v, want the subnet of the colleague", diff.GetOverwritten(), err)
 	}
 	_, err = client.RollbackConfig(admintest.Deadline(t), &adminv1.RollbackConfigRequest{Revision: 1, ValidateOnly: true})
-	admintest.WantCode(t, err, codes.OK) // as in release 0.1.0
+	admintest.WantCode(t, err, codes.OK) // without protect
 	req := &adminv1.RollbackConfigRequest{Revision: 1, Protect: true}
 	_, err = client.RollbackConfig(admintest.Deadline(t), req)
 	s := admintest.WantCode(t, err, codes.FailedPrecondition)

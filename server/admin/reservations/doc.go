@@ -4,8 +4,8 @@
 //
 // # Expected revisions
 //
-// Programs for release 0.1.0 guard a change of a reservation with the revision of the configuration. A change
-// of a record does not create a revision, so the number alone cannot show whether the caller has seen that
+// The API lets a program guard a change of a reservation with the revision of the configuration. A change of
+// a record does not create a revision, so the number alone cannot show whether the caller has seen that
 // change. A guarded change is therefore refused if the record was changed after the expected revision was
 // written. That refusal, and each guarded change, writes the same text as a new revision. So a program that
 // reads again and retries succeeds, and a program with an old number fails. A revision for every change of a
