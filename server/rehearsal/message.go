@@ -149,8 +149,9 @@ func encodeQuery(q *dhcp4.Query, t dhcp4.MessageType, info []byte, a netip.Addr)
 	} else if a.IsValid() {
 		out.Options.Append(opt4.RequestedAddress, a.AsSlice())
 	}
+	omitted := []uint8{opt4.RequestedAddress, opt4.MessageType, opt4.ServerID, opt4.RapidCommit, opt4.RelayInfo}
 	for _, o := range q.Options.All() {
-		if !slices.Contains([]uint8{opt4.RequestedAddress, opt4.MessageType, opt4.ServerID, opt4.RapidCommit, opt4.RelayInfo}, o.Code) {
+		if !slices.Contains(omitted, o.Code) {
 			out.Options.Append(o.Code, o.Data)
 		}
 	}

@@ -420,8 +420,9 @@ func (d *messageBuilder) inherit(m *draft) {
 		q, _ := wire4.Parse(d.model.Payload) // The node has parsed the message before.
 		m.HType, m.HLen, m.CHAddr = q.HType, q.HLen, q.CHAddr
 		m.Flags |= q.Flags
+		ofTransaction := []uint8{opt4.MessageType, opt4.ServerID, opt4.RequestedAddress}
 		for _, o := range q.Options.All() {
-			if !m.has(o.Code) && o.Code != opt4.MessageType && o.Code != opt4.ServerID && o.Code != opt4.RequestedAddress {
+			if !m.has(o.Code) && !slices.Contains(ofTransaction, o.Code) {
 				m.Options.Append(o.Code, o.Data)
 			}
 		}

@@ -60,8 +60,8 @@ func Look(b []byte) dhcp.PacketSummary {
 // Relayed reports whether b comes from a relay agent.
 func Relayed(b []byte) bool { return len(b) > 0 && dhcp6.MessageType(b[0]) == dhcp6.RelayForward }
 
-// Unwrap returns the reply that is inside the RELAY-REPL messages of b, or b if there are none. It returns nil
-// if a RELAY-REPL contains no message.
+// Unwrap returns the reply that is inside the RELAY-REPL messages of b, or b if there are none. It returns
+// nil if a RELAY-REPL contains no message.
 func Unwrap(b []byte) []byte {
 	if len(b) < relayHeaderLen || dhcp6.MessageType(b[0]) != dhcp6.RelayReply {
 		return b
