@@ -372,7 +372,7 @@ func (x *MeetReply) GetLastIndex() uint64 {
 
 type AbstainRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Process       string                 `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"` // of the caller, as in its reports; empty from release 1.1.0
+	Process       string                 `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"` // of the caller, as in its reports
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3617,7 +3617,7 @@ func (x *LeaseHolder) GetHardware() []byte {
 type LastMessagesReply struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Messages []byte                 `protobuf:"bytes,1,opt,name=messages,proto3" json:"messages,omitempty"` // as lastseen.Encode writes them
-	// next_page is 0 after the last page. It is unset if the node does not know the field page.
+	// next_page is 0 after the last page. It is unset if the request has no page.
 	NextPage      *uint32 `protobuf:"varint,2,opt,name=next_page,json=nextPage,proto3,oneof" json:"next_page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
