@@ -13,6 +13,7 @@ import (
 var releaseLine = regexp.MustCompile(`(?m)^const Release = "(.*)"$`)
 
 // The release notes have one section for the release of this source, and one for each earlier release.
+// The README names the release of this source.
 func TestRelease_Numbers(t *testing.T) {
 	find := func(file string, pattern *regexp.Regexp) (found []string) {
 		text, err := os.ReadFile(filepath.Join("../..", file))
@@ -29,6 +30,10 @@ func TestRelease_Numbers(t *testing.T) {
 		find(".ci/release", regexp.MustCompile(`(?m)^(\S+)`))...)
 	if !slices.Equal(got, want) {
 		t.Errorf("CHANGELOG.md has the sections %v, want those of internal/buildinfo and .ci/release: %v", got, want)
+	}
+	named := find("README.md", regexp.MustCompile(`\b[Rr]elease (\d+\.\d+\.\d+)`))
+	if !slices.Equal(named, want[:1]) {
+		t.Errorf("README.md names the releases %v, want that of internal/buildinfo: %s", named, want[0])
 	}
 }
 
