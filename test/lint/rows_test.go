@@ -28,24 +28,23 @@ func rowsIn(text string) []string {
 	}
 }
 
-// protocolPage is the page that lists the rows. Each row is a table line with the ID in the first column and
-// the tests in the last.
+// protocolPage is the page that lists the rows. Each row is a table line with the ID in the first column.
 var (
 	protocolPage = filepath.Join("..", "..", "docs", "protocol.md")
-	protocolRow  = regexp.MustCompile(`(?m)^(\| ([A-Z0-9]+-[0-9]{3}) \|.*\| )([^|\n]*) \|$`)
+	protocolRow  = regexp.MustCompile(`(?m)^\| ([A-Z0-9]+-[0-9]{3}) \|`)
 )
 
-// rowsOnPage returns the row IDs of docs/protocol.md in order, and the text of the page.
-func rowsOnPage(t *testing.T) (ids []string, text string) {
+// rowsOnPage returns the row IDs of docs/protocol.md in order.
+func rowsOnPage(t *testing.T) (ids []string) {
 	t.Helper()
 	src, err := os.ReadFile(protocolPage)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range protocolRow.FindAllStringSubmatch(string(src), -1) {
-		ids = append(ids, m[2])
+		ids = append(ids, m[1])
 	}
-	return ids, string(src)
+	return ids
 }
 
 // scripts calls f with the path and the text of every txtar script in the repository.
@@ -74,41 +73,10 @@ func scripts(t *testing.T, f func(name, text string)) {
 	}
 }
 
-// testsOf returns the last column of a row: the files of the tests that cite the row.
-func testsOf(c *mention) string {
-	if c == nil || len(c.tests) == 0 {
-		return "none"
-	}
-	var files []string
-	for _, place := range c.tests {
-		file, _, _ := strings.Cut(place, " ")
-		files = append(files, "`"+file+"`")
-	}
-	slices.Sort(files)
-	return strings.Join(slices.Compact(files), "<br>")
-}
-
-// withTests returns the page with the current tests in the last column.
-func withTests(page string, rows cited) string {
-	return protocolRow.ReplaceAllStringFunc(page, func(line string) string {
-		m := protocolRow.FindStringSubmatch(line)
-		return m[1] + testsOf(rows[m[2]]) + " |"
-	})
-}
-
-// Every row ID in a comment, a test or a page is in docs/protocol.md, and the page lists the tests of each
-// row. Every row has at least one test.
+// Every row ID in a comment, a test or a page is in docs/protocol.md, and every row has at least one test.
 func TestRows_Page(t *testing.T) {
-	ids, page := rowsOnPage(t)
+	ids := rowsOnPage(t)
 	_, rows := citations(t)
-	want := withTests(page, rows)
-	if *update && want != page {
-		if err := os.WriteFile(protocolPage, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if want != page {
-		t.Error("docs/protocol.md: the column of tests is out of date: run make docs")
-	}
 	for i, id := range ids {
 		if slices.Contains(ids[:i], id) {
 			t.Errorf("docs/protocol.md: %s is listed twice", id)
@@ -128,17 +96,6 @@ func TestRows_Page(t *testing.T) {
 				t.Errorf("%s: docs/protocol.md has no row %s", name, id)
 			}
 		}
-	}
-}
-
-func TestRows_TestsOfToday(t *testing.T) {
-	rows := cited{"V4-002": {tests: []string{"b_test.go TestB", "a_test.go TestA", "a_test.go TestC"}}}
-	const (
-		page = "| V4-002 | a | RFC 1 | old |\n| V4-003 | b | choice | old |\n| no row | old |\n"
-		want = "| V4-002 | a | RFC 1 | `a_test.go`<br>`b_test.go` |\n| V4-003 | b | choice | none |\n| no row | old |\n"
-	)
-	if got := withTests(page, rows); got != want {
-		t.Errorf("%s\nwant\n%s", got, want)
 	}
 }
 
