@@ -26,7 +26,7 @@
 # make chaos      inject faults into real processes, and check the guarantees: make chaos TIME=10m SEED=67 (root)
 # make bench      measure rates, delays and storms against a Kea pair and one Kea; writes docs/performance.md; one part: ONLY=failovers (root)
 # make stages     compare the processor time of each stage of an exchange with the last release
-# make conformance  send the same packets to Port67, Kea, ISC dhcpd and dnsmasq; writes docs/conformance.md (root)
+# make conformance  send the same packets to Port67, Kea, ISC dhcpd and dnsmasq; writes docs/conformance.md and build/conformance-*.md (root)
 # make firmware    boot BIOS, UEFI, Secure Boot and U-Boot in QEMU (root)
 # make recordings  record real clients and firmware again, for the replay in make test: make recordings ONLY=ipv6-pool/dhcpcd (root)
 # make mutants    plant bugs, one at a time, and check that the simulator finds each

@@ -21,7 +21,7 @@ var carried = []carriedBehavior{
 		setting: func(s *config.Settings) **bool { return &s.Probe.ICMP }, value: false,
 	},
 	{
-		behavior: behavior{ // echo-client-id in dhcpd.conf(5); V4-054 in conformance.md
+		behavior: behavior{ // echo-client-id in dhcpd.conf(5); V4-054 in the results of make conformance
 			subject: "option 61", of: []Server{ISC, Dnsmasq}, matters: isIPv4, minor: true,
 			why: "echo-client-id was turned off, because SERVER does not return the client identifier",
 		},
@@ -32,7 +32,7 @@ var carried = []carriedBehavior{
 // weakening holds the defaults whose settings can give one address to two devices. An import only names these
 // settings, because only the operator knows whether their assumptions hold.
 var weakening = []behavior{
-	{ // RFC 2131 §4.3.4; V4-180 in conformance.md
+	{ // RFC 2131 §4.3.4; V4-180 in the results of make conformance
 		subject: "releases", of: []Server{Kea, ISC, Dnsmasq, Windows}, matters: hasPool,
 		why: "SERVER frees a released address at once; here it stays booked, so short-lived machines need " +
 			"several times as many addresses",
@@ -49,7 +49,7 @@ var weakening = []behavior{
 		why:  "a device that begins to send a client identifier keeps its address in SERVER, but not here",
 		todo: "if no hosts share a hardware address, set identity: {match: cid-then-mac}",
 	},
-	{ // V4-163 in conformance.md
+	{ // V4-163 in the results of make conformance
 		subject: "unknown leases", of: []Server{Kea, ISC}, matters: hasIPv4Pool,
 		why:  "SERVER extends an unknown lease if the address is free, but the cluster does not",
 		todo: adopt,
@@ -77,7 +77,7 @@ var inexact = []behavior{
 			"name servers and domain",
 		todo: "list other options that it needs in always-send",
 	},
-	{ // dhcp-cache-threshold in dhcpd.conf(5); V4-071 in conformance.md
+	{ // dhcp-cache-threshold in dhcpd.conf(5); V4-071 in the results of make conformance
 		subject: "repeated requests", of: []Server{ISC}, matters: hasIPv4Pool, minor: true,
 		why:  "a client that starts over can get the rest of its lease from SERVER, but gets a whole lease here",
 		todo: "to send the rest, set keep-expiry: on",

@@ -4,8 +4,8 @@
 //   - in this process, to the DHCP and RARP code of port67/server with a replicated state but without a
 //     cluster or a socket (NewCore), in every go test;
 //   - over a link in the lab's namespaces, to port67d, checking every octet of the frames (build tag lab);
-//   - over the same link to other servers with equivalent configurations, which produces the matrix in
-//     docs/conformance.md (make conformance).
+//   - over the same link to other servers with equivalent configurations, which produces the totals in
+//     docs/conformance.md, and the whole matrix in build (make conformance).
 //
 // Each Vector is independent, because its clients have hardware addresses that no other vector uses. So many
 // vectors can run in parallel on the wire, where silence has to be waited for. An expectation follows its

@@ -62,10 +62,10 @@ func (m *Match) Wrong(ours *Column) []string {
 	return list
 }
 
-// Write plays the table to all servers, and writes its chapter of the page. It returns the vectors at which
-// port67d fails, in which case the page is left unchanged, or else the vectors at which a server differs
-// without a note.
-func (m *Match) Write(ctx context.Context, page string) (wrong []string, err error) {
+// Write plays the table to all servers, and writes the results into the repository at root. It returns the
+// vectors at which port67d fails, in which case nothing is written, or else the vectors at which a server
+// differs without a note.
+func (m *Match) Write(ctx context.Context, root string) (wrong []string, err error) {
 	var theirs []Column
 	var missing []string
 	ours, err := m.Ours(ctx, func(l *lab.Lab, end *lab.Host) error {
@@ -99,5 +99,5 @@ func (m *Match) Write(ctx context.Context, page string) (wrong []string, err err
 			q.Note = cmp.Or(q.Note, m.Notes[q.Title()], m.Notes[row])
 		}
 	}
-	return Unexplained(questions, columns), WriteChapter(page, m.Protocol, questions, columns, missing)
+	return Unexplained(questions, columns), WriteResults(root, m.Protocol, questions, columns, missing)
 }

@@ -3,6 +3,7 @@ package conformance
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -62,9 +63,8 @@ func (v Verdict) cell() string {
 	return "**" + strings.ReplaceAll(strings.Join(v.Seen, "; "), "|", `\|`) + "**"
 }
 
-// matrix returns a chapter of docs/conformance.md: the totals of every server, the vectors at which a server
-// differs, and their notes. The other vectors are only counted.
-func matrix(table []Question, columns []Column, missing []string) string {
+// totals returns the table that counts the expected answers of every server.
+func totals(columns []Column, missing []string) string {
 	var b strings.Builder
 	b.WriteString("\n| server | version | vectors | as expected |\n| --- | --- | --- | --- |\n")
 	for _, c := range columns {
@@ -79,15 +79,22 @@ func matrix(table []Question, columns []Column, missing []string) string {
 	if missing != nil {
 		fmt.Fprintf(&b, "\nNot installed, and therefore not compared: %s.\n", strings.Join(missing, ", "))
 	}
+	return b.String()
+}
+
+// differences returns the vectors at which one of the judged servers differs, with the answers of all servers
+// and the notes. It returns "" if there is no such vector.
+func differences(table []Question, columns, judged []Column) string {
 	var differing []int
 	for i := range table {
-		if differs(columns, i) {
+		if differs(judged, i) {
 			differing = append(differing, i)
 		}
 	}
-	fmt.Fprintf(&b, "\n### Differences\n\nA server differs in %d of %d vectors. ", len(differing), len(table))
-	fmt.Fprintf(&b, "In the other %d, every server that was tested gives the expected answer.\n",
-		len(table)-len(differing))
+	if differing == nil {
+		return ""
+	}
+	var b strings.Builder
 	b.WriteString("\n| rules | test and expected answer |")
 	rule := "| --- | --- |"
 	for _, c := range columns {
@@ -113,7 +120,7 @@ func matrix(table []Question, columns []Column, missing []string) string {
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("\n### Notes\n\n")
+	b.WriteString("\n")
 	for i, note := range notes {
 		fmt.Fprintf(&b, "%d. %s\n", i+1, note)
 	}
@@ -126,9 +133,27 @@ const (
 	DHCPv6 = "DHCPv6"
 )
 
-// WriteChapter writes the results for one protocol into its chapter of the page, and leaves the other chapter
-// unchanged. missing lists the servers that are not installed.
-func WriteChapter(page, protocol string, table []Question, columns []Column, missing []string) error {
+// WriteResults writes the results for one protocol into the repository at root. The first column is Port67.
+// Its differences and all totals go into docs/conformance.md, and the differences of all servers into a file
+// in build. missing lists the servers that are not installed.
+func WriteResults(root, protocol string, table []Question, columns []Column, missing []string) error {
+	counts := totals(columns, missing)
+	chapter := counts + differences(table, columns, columns[:1])
+	if err := writeChapter(filepath.Join(root, "docs", "conformance.md"), protocol, chapter); err != nil {
+		return err
+	}
+	folder := filepath.Join(root, "build")
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		return err
+	}
+	all := "# Conformance: " + protocol + "\n" + counts + differences(table, columns, columns)
+	all = strings.ReplaceAll(all, "](", "](../docs/") // The links in the notes are relative to docs.
+	name := "conformance-" + strings.ToLower(protocol) + ".md"
+	return os.WriteFile(filepath.Join(folder, name), []byte(all), 0o644)
+}
+
+// writeChapter replaces the chapter of one protocol, and leaves the other chapter unchanged.
+func writeChapter(page, protocol, chapter string) error {
 	old, err := os.ReadFile(page)
 	if err != nil {
 		return err
@@ -136,9 +161,9 @@ func WriteChapter(page, protocol string, table []Question, columns []Column, mis
 	_, chapters, _ := strings.Cut(string(old), heading(DHCPv4))
 	four, six, _ := strings.Cut(chapters, heading(DHCPv6))
 	if protocol == DHCPv4 {
-		four = matrix(table, columns, missing)
+		four = chapter
 	} else {
-		six = matrix(table, columns, missing)
+		six = chapter
 	}
 	return os.WriteFile(page, []byte(preface+heading(DHCPv4)+four+heading(DHCPv6)+six), 0o644)
 }
@@ -149,24 +174,24 @@ const preface = `<!-- Written by make conformance. -->
 # Conformance
 
 The rules of [protocol.md](protocol.md) have test messages, called vectors, each with its expected answer.
-This page lists the vectors in which a server gives another answer, and counts the other vectors.
+This page counts the expected answers of each server, and lists the vectors in which Port67 gives another
+answer.
 The messages are sent to several servers in network namespaces. All servers have the same network and
 equivalent configurations, for [DHCPv4](../test/conformance/network) and for
 [DHCPv6](../test/conformance/table6/network). Each vector is one test with its own clients. The tests are
 defined next to these two folders, in the files whose names begin with "table". Unless a row says otherwise,
 the client is on the server's link, requests nothing in particular, and does not set the broadcast bit.
 
-Each cell says whether the server gave the expected answer, or what it did instead. A difference is not
-necessarily a fault: where the RFCs leave a choice, the expected answer is our choice, and other choices can
-be just as valid. Where servers differ, the notes say which server is right. A dash means that a test was not
-run. Tests that must advance the clock run only against Port67's protocol code, without a running server.
-RARP tests run only against Port67, because the other servers do not support RARP.
+A difference is not necessarily a fault: where the RFCs leave a choice, the expected answer is our choice,
+and other choices can be just as valid. Tests that must advance the clock run only against Port67's protocol
+code, without a running server. RARP tests run only against Port67, because the other servers lack RARP.
 
 The tables cover only behaviour that a packet and its reply reveal. They do not cover other nodes, a second
-interface, configuration changes, or effects without a reply. [protocol.md](protocol.md) names the tests for
-the rules on those subjects.
+interface, configuration changes, or effects without a reply.
 
-To repeat the tests, run "make conformance" as root on Debian 12. That command also writes this page.
+To repeat the tests, run "make conformance" as root on Debian 12. That command writes this page. It also
+writes the differences of all servers, with notes on which server is right, to build/conformance-dhcpv4.md
+and build/conformance-dhcpv6.md. A dash in those tables means that a test was not run.
 "make ci" runs the same tests against the protocol code, and "make lab" runs them against port67d.
 
 ## Differences from forge

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Every vector is played to every server, and the differences are written to docs/conformance.md.
+// Every vector is played to every server, and the results are written to docs/conformance.md and to build.
 func TestMatrix(t *testing.T) {
-	wrong, err := match(t).Write(t.Context(), filepath.Join("..", "..", "docs", "conformance.md"))
+	wrong, err := match(t).Write(t.Context(), filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}
