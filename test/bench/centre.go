@@ -32,7 +32,7 @@ import (
 //   - a new client waits for more than 250 ms;
 //   - a job about one machine or zone needs more than twice the processor time at the large size. A job that
 //     applies a configuration, searches all names or judges all pools has no such limit;
-//   - a job of the second table costs more than the limit in its row;
+//   - a job of the second table costs more than its limit in comparisons.go;
 //   - a refusal takes more than a second;
 //   - a job has a wrong result, or a node needs more than 600 MiB. The table then lacks that job and all
 //     later jobs.

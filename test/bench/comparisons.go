@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -93,9 +94,12 @@ func comparisons() []comparison {
 	}
 }
 
+// againstLastRelease reports whether the peer is the last release instead of another server.
+func (c comparison) againstLastRelease() bool { return c.needs == "" }
+
 // missing names what the peer needs and this run lacks, or returns "".
 func (c comparison) missing(opts options) string {
-	if c.needs == "" && opts.beside == "" {
+	if c.againstLastRelease() && opts.beside == "" {
 		return "-beside"
 	}
 	if _, err := exec.LookPath(c.needs); c.needs != "" && err != nil {
@@ -104,10 +108,10 @@ func (c comparison) missing(opts options) string {
 	return ""
 }
 
-// describeLimit returns the limit for the table.
+// describeLimit returns the limit for the table, which omits comparisons with the last release.
 func (c comparison) describeLimit() string {
 	switch {
-	case c.ratioMax > 0:
+	case c.ratioMax > 0 && !c.againstLastRelease():
 		return fmt.Sprint(c.ratioMax)
 	case c.costMaxMs > 0:
 		return fmt.Sprint(c.costMaxMs, " ms")
@@ -183,13 +187,17 @@ func (c comparison) compare(ctx context.Context, opts options) (rounds []figures
 func comparisonTable(found map[string][]figures) table.Writer {
 	t := newTable("job", "Port67, ms", "peer", "peer, ms", "ratio", "limit", "longest wait, ms")
 	for _, c := range comparisons() {
-		if rounds := found[inCentre+c.name]; len(rounds) > 0 {
-			t.AppendRow(table.Row{
-				strings.TrimPrefix(c.name, smallChange), costText(rounds, costOurs), c.peer, costText(rounds, costPeer),
-				costSeries(rounds, costOurs).ratio(costSeries(rounds, costPeer)), c.describeLimit(),
-				costText(rounds, rowWait),
-			})
+		rounds := found[inCentre+c.name]
+		if len(rounds) == 0 {
+			continue
 		}
+		ofPeer := table.Row{"-", "-", "-"}
+		if !c.againstLastRelease() {
+			ratio := costSeries(rounds, costOurs).ratio(costSeries(rounds, costPeer))
+			ofPeer = table.Row{c.peer, costText(rounds, costPeer), ratio}
+		}
+		ours := table.Row{strings.TrimPrefix(c.name, smallChange), costText(rounds, costOurs)}
+		t.AppendRow(slices.Concat(ours, ofPeer, table.Row{c.describeLimit(), costText(rounds, rowWait)}))
 	}
 	return t
 }

@@ -201,24 +201,16 @@ func failoverSeries(rounds []figures, fault int, figure func(failoverResult) flo
 
 // failoverTable returns the table of failovers.
 func failoverTable(found map[string][]figures) table.Writer {
-	t := newTable("the leader", "no ACK, ms", "limit", "last release, ms", "clients that retransmit",
-		"with the last release")
+	t := newTable("the leader", "no ACK, ms", "limit", "clients that retransmit")
 	each(found, func(s subject, protocol string, rounds []figures) {
-		name, ok := strings.CutSuffix(s.name, inFailovers)
-		if !ok {
+		if !strings.HasSuffix(s.name, inFailovers) {
 			return
 		}
-		beside := found[name+besideFailovers]
 		for i, fault := range leaderFaults() {
-			row := table.Row{
+			t.AppendRow(table.Row{
 				protocol + fault.name, pausesOf(rounds, i).text(0),
-				series{float64(fault.limit.Milliseconds())}.orNone(0), "-", retransmissionsOf(rounds, i).text(0), "-",
-			}
-			if len(beside) > 0 {
-				row[3] = pausesOf(beside, i).text(0)
-				row[5] = retransmissionsOf(beside, i).text(0)
-			}
-			t.AppendRow(row)
+				series{float64(fault.limit.Milliseconds())}.orNone(0), retransmissionsOf(rounds, i).text(0),
+			})
 		}
 	})
 	return t

@@ -210,7 +210,7 @@ func (q *queue) serve(end time.Time) (bound, inTurn int, err error) {
 
 // peakTable returns the table of the peaks.
 func peakTable(found map[string][]figures) table.Writer {
-	t := newTable("server", "µs per client", "÷ last release", "÷ one Kea", "clients/s", "÷ last release", "÷ one Kea")
+	t := newTable("server", "µs per client", "÷ one Kea", "clients/s", "÷ one Kea")
 	for _, p := range peaks() {
 		turns := found[p.name]
 		if len(turns) == 0 {
@@ -219,8 +219,7 @@ func peakTable(found map[string][]figures) table.Writer {
 		row := table.Row{p.name[len(atPeak):]}
 		for _, what := range []string{peakCost, peakRate} {
 			ours := costSeries(turns, what)
-			row = append(row, costText(turns, what),
-				ours.ratio(costSeries(turns, what+ofLastRelease)), ours.ratio(costSeries(turns, what+ofKea)))
+			row = append(row, costText(turns, what), ours.ratio(costSeries(turns, what+ofKea)))
 		}
 		t.AppendRow(row)
 	}

@@ -12,12 +12,11 @@ import (
 )
 
 // tell prints the results, and also writes them into a page if one is given. Each kind of measurement has its
-// own section, so that it can be measured alone.
+// own section, so that it can be measured alone. The comparison with the last release is only printed.
 func tell(found map[string][]figures, opts options) error {
 	return errors.Join(
 		tellSection(opts.page, "rates", rates(found), capacities(found)),
 		tellSection(opts.page, "delays", waits(found), powerOnTable(found)),
-		tellSection(opts.page, "ACK delays", ackDelayTable(found)),
 		tellSection(opts.page, "storms", stormTable(found)),
 		tellSection(opts.page, "costs", costTable(found), secsTable(found)),
 		tellSection(opts.page, "peaks", peakTable(found)),
@@ -25,7 +24,43 @@ func tell(found map[string][]figures, opts options) error {
 		tellSection(opts.page, "pairs", pairTable(found)),
 		tellSection(opts.page, "large site", siteTable(found, opts.size)),
 		tellSection(opts.page, "data centre", centreTable(found, opts.racks)),
-		tellSection(opts.page, "small changes", comparisonTable(found)))
+		tellSection(opts.page, "small changes", comparisonTable(found)),
+		tellSection("", "", lastReleaseTable(found)))
+}
+
+// lastReleaseTable returns the figures that were also measured with the programs of -beside.
+func lastReleaseTable(found map[string][]figures) table.Writer {
+	t := newTable("figure", "this release", "last release", "ratio")
+	add := func(name string, ours, last series) {
+		if len(last) > 0 {
+			t.AppendRow(table.Row{name, ours.text(1), last.text(1), ours.ratio(last)})
+		}
+	}
+	for _, p := range peaks() {
+		turns := found[p.name]
+		for _, what := range []string{peakCost, peakRate} {
+			add(p.name+": "+what, costSeries(turns, what), costSeries(turns, what+ofLastRelease))
+		}
+	}
+	each(found, func(s subject, protocol string, rounds []figures) {
+		name, ok := strings.CutSuffix(s.name, inFailovers)
+		if !ok {
+			return
+		}
+		last := found[name+besideFailovers]
+		for i, fault := range leaderFaults() {
+			failover := "failover: " + protocol + fault.name
+			add(failover+": no ACK, ms", pausesOf(rounds, i), pausesOf(last, i))
+			add(failover+": clients that retransmit", retransmissionsOf(rounds, i), retransmissionsOf(last, i))
+		}
+	})
+	for _, c := range comparisons() {
+		if c.againstLastRelease() {
+			rounds := found[inCentre+c.name]
+			add(c.name+", ms", costSeries(rounds, costOurs), costSeries(rounds, costPeer))
+		}
+	}
+	return t
 }
 
 // tellSection prints the tables that have rows. If there are any, they replace the text between the marks of
