@@ -49,7 +49,8 @@ func (b box) sh(ctx context.Context, first box, script string) (string, error) {
 func podmanBlocks(t *testing.T) (start, create string) {
 	t.Helper()
 	archive := filepath.Join(packaged(t, newerRelease), "port67_"+newerRelease+"_"+runtime.GOARCH+".image.tar")
-	here := strings.NewReplacer("port67_1.2.3_amd64.image.tar", archive, "1.2.3", newerRelease, "--network host", "")
+	here := strings.NewReplacer("port67_${RELEASE}_amd64.image.tar", archive, "$RELEASE", newerRelease,
+		"--network host", "")
 	blocks, err := doctest.Blocks("../..")
 	blocks = slices.DeleteFunc(blocks, func(b doctest.Block) bool { return b.Not != "TestContainer does it" })
 	if err != nil || len(blocks) != 2 {
