@@ -193,12 +193,13 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 	r.stillHas(3, before)
 
 	t.Log("A node is removed as lost, comes back, and is replaced.")
-	remove, page := n1.sees("dhcpctl doctor", `if the node is permanently lost: (dhcpctl cluster remove n2)`), n1.page("cluster token")
-	if !strings.HasPrefix(page, remove) {
+	remove := n1.sees("dhcpctl doctor", `if the node is permanently lost: (dhcpctl cluster remove n2)`)
+	page := strings.ReplaceAll(n1.blockOf("install.md", "cluster remove n3"), "n3", "n2")
+	if !strings.Contains(page, remove) {
 		t.Errorf("doctor says %q, and the page %q", remove, page)
 	}
 	r.must(r.WaitVoters(t.Context(), 1, 2))
-	token := n1.types(page)
+	token := n1.types(remove + "\ndhcpctl cluster token\n")
 	r.must(n2.node.Start())
 	r.removed(2)
 	n2.moveDataAside()
