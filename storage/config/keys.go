@@ -247,8 +247,8 @@ var groupKeys = []Key{
 	{
 		Name: "lease", Source: "RFC 2131 §4.3.1",
 		Text: "The lease time that clients get (option 51). A single time, as in `lease: 1h`, sets `default` " +
-			"and `max`, and lowers a longer `min`. An inner level can still set a longer time. The form " +
-			"with a single time needs feature level 8.\nA client that requests a lease time gets that " +
+			"and `max`, and lowers a longer `min`. An inner level can still set a longer time.\n" +
+			"A client that requests a lease time gets that " +
 			"time, limited by `min` and `max`. `min` <= `default` <= `max` must hold at every level. If a " +
 			"level neither sets nor inherits `default` or `min`, the default of the missing key is " +
 			"adjusted to fit this rule: with `{max: 30m}`, `default` is 30m, too.",

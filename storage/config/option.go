@@ -398,7 +398,7 @@ func guardedKeys[G any](classes func(*G) *[]string) []Entry[G] {
 		{
 			Key: Key{Name: "template", Since: feature.Templates, Text: "A value with placeholders in its texts, " +
 				"including the texts of sub-options. `{{node}}` is the address of the node that answers. In " +
-				"`http://{{node}}`, it is that address with the port for boot files. From feature level 6, " +
+				"`http://{{node}}`, it is that address with the port for boot files. " +
 				"`{{node}}` can also stand for an address in an option, as in " +
 				"`{template: [\"{{node}}\", 10.0.0.9]}`. `{{address}}` and " +
 				"`{{hardware}}` are the client's addresses. `{{address}}` has no value while the client's " +

@@ -27,8 +27,7 @@ var settings = [...]Setting{
 	{
 		Key{Name: "lease.max", Source: "RFC 2131 §4.3.1",
 			Text: "The longest lease time that a client can get by requesting one. If no level sets this " +
-				"key, a client gets at most the `lease.default` that applies to it. Below feature level " +
-				"11, the limit is that default or 24h, whichever is longer."},
+				"key, a client gets at most the `lease.default` that applies to it."},
 		optional(leaseTimes, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.Lease.Max, &e.LeaseMax
 		}),
@@ -436,16 +435,15 @@ var settings = [...]Setting{
 	{
 		Key{Name: "options6", Source: "RFC 9915 §21", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options by name or code, written like `options`. See docs/options.md. In " +
-				"`vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, " +
-				"a level or class that lists an enterprise replaces all sub-options of that enterprise."},
+				"`vendor-opts`, a level or class replaces only the sub-options that it sets."},
 		structured("mapping", func(s *Settings) bool { return len(s.Options6) > 0 || len(s.Guarded6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.under(s, e.wholeEnterprises) }),
 	},
 	{
 		Key{Name: "always-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options that are sent even if the client did not request them. If the list has " +
-				"`preference` (feature level 4), the preference is sent in every ADVERTISE, and in every " +
-				"REPLY that has options. With `client-fqdn` (feature level 10), a client that sends no " +
+				"`preference`, the preference is sent in every ADVERTISE, and in every " +
+				"REPLY that has options. With `client-fqdn`, a client that sends no " +
 				"name is still told its DNS name, or else the `hostname` of its reservation. At an inner " +
 				"level, `never-send6` can cancel any listed option except these two."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend6) > 0 },

@@ -14,8 +14,7 @@
 # in two classes, the first class in the file wins.
 
 # The lease time that clients get (option 51). A single time, as in `lease: 1h`, sets `default` and `max`, and
-# lowers a longer `min`. An inner level can still set a longer time. The form with a single time needs feature level
-# 8. (RFC 2131 §4.3.1)
+# lowers a longer `min`. An inner level can still set a longer time. (RFC 2131 §4.3.1)
 #
 # A client that requests a lease time gets that time, limited by `min` and `max`. `min` <= `default` <= `max` must
 # hold at every level. If a level neither sets nor inherits `default` or `min`, the default of the missing key is
@@ -25,8 +24,7 @@
 # min: The shortest lease time that a client can get by requesting one. Allowed: at least 1s. Default: 5m.
 #   (RFC 2131 §4.3.1)
 # max: The longest lease time that a client can get by requesting one. If no level sets this key, a client gets at
-#   most the `lease.default` that applies to it. Below feature level 11, the limit is that default or 24h, whichever
-#   is longer. Allowed: at least 1s. (RFC 2131 §4.3.1)
+#   most the `lease.default` that applies to it. Allowed: at least 1s. (RFC 2131 §4.3.1)
 # preferred: IPv6 only. The preferred lifetime, as a percentage of the lease time. New connections use the address
 #   only during this time. Allowed: above 0%, at most 100%. Default: 62.5%. (RFC 9915 §21.6)
 # pressure.above: The pool usage at which `lease.pressure.max` starts to apply. Allowed: above 0%, at most 100%.
@@ -243,12 +241,11 @@ max-reply-size: 1500
 #
 # value: The value of the option. Either this key or `template` is required.
 # template: A value with placeholders in its texts, including the texts of sub-options. `{{node}}` is the address of
-#   the node that answers. In `http://{{node}}`, it is that address with the port for boot files. From feature level
-#   6, `{{node}}` can also stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`.
-#   `{{address}}` and `{{hardware}}` are the client's addresses. `{{address}}` has no value while the client's
-#   address differs from its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the
-#   client's reservation, and are percent-encoded if `://` comes before them in the same word. `{{{{` stands for two
-#   braces.
+#   the node that answers. In `http://{{node}}`, it is that address with the port for boot files. `{{node}}` can
+#   also stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`. `{{address}}` and
+#   `{{hardware}}` are the client's addresses. `{{address}}` has no value while the client's address differs from
+#   its reserved address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's reservation,
+#   and are percent-encoded if `://` comes before them in the same word. `{{{{` stands for two braces.
 #   If a placeholder has no value, or if its value contains a control character, the next entry of the list applies.
 #   After the last entry, the value of the outer level applies. So even a template without `classes` need not be the
 #   last entry.
@@ -821,8 +818,7 @@ reservations-in-subnet: on
 
 # ---- IPv6 -------------------------------------------------------------------------------------------------
 # IPv4 and IPv6 subnets are in the same list, and can be in the same shared network. Most keys mean the same for
-# both. The cluster must be at feature level 3, as every new cluster is. This subnet serves hosts from its first
-# pool and routers from its second:
+# both. This subnet serves hosts from its first pool and routers from its second:
 #
 # - {prefix: 2001:db8:67::/64, pools: [2001:db8:67::/64, {range: 2001:db8:1000::/36, length: 56}]}
 #
@@ -834,13 +830,11 @@ reservations-in-subnet: on
 # unicast: IPv6 only. Whether to answer clients that send by unicast to a node's address: `answer` or `ignore`.
 #   Older DHCPv6 servers allowed clients to use unicast. Default: ignore. (RFC 9915 §16)
 # options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. In
-#   `vendor-opts`, a level or class replaces only the sub-options that it sets. Below feature level 11, a level or
-#   class that lists an enterprise replaces all sub-options of that enterprise. (RFC 9915 §21)
+#   `vendor-opts`, a level or class replaces only the sub-options that it sets. (RFC 9915 §21)
 # always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
-#   `preference` (feature level 4), the preference is sent in every ADVERTISE, and in every REPLY that has options.
-#   With `client-fqdn` (feature level 10), a client that sends no name is still told its DNS name, or else the
-#   `hostname` of its reservation. At an inner level, `never-send6` can cancel any listed option except these two.
-#   (RFC 9915 §18.3)
+#   `preference`, the preference is sent in every ADVERTISE, and in every REPLY that has options. With
+#   `client-fqdn`, a client that sends no name is still told its DNS name, or else the `hostname` of its
+#   reservation. At an inner level, `never-send6` can cancel any listed option except these two. (RFC 9915 §18.3)
 # never-send6: IPv6 only. DHCPv6 options that are never sent, even if the client requests them. (RFC 9915 §18.3)
 # server-duids: IPv6 only. DUIDs of the servers that this cluster replaces, so that the cluster answers messages
 #   that are addressed to those servers. New clients get the first DUID. Default: the cluster's own DUID.

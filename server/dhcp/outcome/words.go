@@ -274,9 +274,8 @@ var outcomes = [...]entry{
 	},
 	TooManyDeclines: {
 		"too_many_declines",
-		"A DECLINE was ignored because too many addresses were declined within an hour, by the same client " +
-			"or in the same pool. From feature level 3, this happens only if the declined addresses have " +
-			"also reached the address limit of the client's circuit, remote-id or class.",
+		"A DECLINE was ignored because the client or the pool had too many declines within an hour, and " +
+			"the declined addresses have reached an address limit.",
 		"Find the device that answers for addresses that are not its own, or the client that keeps declining " +
 			"addresses.",
 	},
