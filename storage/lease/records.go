@@ -176,7 +176,7 @@ func (r *records) all(a netip.Addr) iter.Seq[string] {
 func (r *records) runs(a netip.Addr) iter.Seq[[]stored] {
 	return func(yield func([]stored) bool) {
 		if n, ok := number(a); ok || !a.IsValid() {
-			if !blocksOf(r).each(addressBits, 0, uint64(n), yield) {
+			if !r.eachBlock(n, yield) {
 				return
 			}
 		}
@@ -186,6 +186,13 @@ func (r *records) runs(a netip.Addr) iter.Seq[[]stored] {
 			return yield(one[:])
 		})
 	}
+}
+
+// eachBlock yields the IPv4 records from address n on. Like len, it is not inlined.
+//
+//go:noinline
+func (r *records) eachBlock(n uint32, yield func([]stored) bool) bool {
+	return blocksOf(r).each(addressBits, 0, uint64(n), yield)
 }
 
 // each yields the records of b, a block of 2^width addresses that begins at base, from lo on. It returns
