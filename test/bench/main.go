@@ -240,7 +240,7 @@ func run(ctx context.Context, opts options) (err error) {
 	}
 	// After an error, the earlier results are still reported.
 	err = errors.Join(measureCentres(ctx, opts, found), measureComparisons(ctx, opts, found),
-		measurePeaks(ctx, opts, found), measurePairs(ctx, opts, found))
+		measurePeaks(ctx, opts, found), measureAckDelays(ctx, opts, found), measurePairs(ctx, opts, found))
 	return errors.Join(err, tell(found, opts),
 		checkFailover(found), checkSecs(found), checkLookUps(found), checkCentre(found))
 }

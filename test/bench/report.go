@@ -42,6 +42,11 @@ func lastReleaseTable(found map[string][]figures) table.Writer {
 			add(p.name+": "+what, costSeries(turns, what), costSeries(turns, what+ofLastRelease))
 		}
 	}
+	for _, rate := range ackRates() {
+		turns := found[ackDelays]
+		add(fmt.Sprintf("%s: median at %d clients/s, ms", ackDelays, rate),
+			costSeries(turns, ackFigure(rate, "")), costSeries(turns, ackFigure(rate, ofLastRelease)))
+	}
 	each(found, func(s subject, protocol string, rounds []figures) {
 		name, ok := strings.CutSuffix(s.name, inFailovers)
 		if !ok {
