@@ -58,17 +58,21 @@ func (n *Node) served() int64 {
 	}
 	first, _ := n.data.store.FirstIndex()
 	last, _ := n.data.store.LastIndex()
-	if s.foundAt != 0 {
-		return max(served, s.foundAt)
-	}
-	for c := range n.storedCommands(max(s.next, first), last) {
-		if _, binds := c.(storage.Bind); binds {
-			s.foundAt = n.Time().Unix()
-			break
-		}
+	if s.foundAt == 0 && n.logHasBind(max(s.next, first), last) {
+		s.foundAt = n.Time().Unix()
 	}
 	s.next = max(s.next, last+1)
 	return max(served, s.foundAt)
+}
+
+// logHasBind reports whether an entry from first to last has a Bind.
+func (n *Node) logHasBind(first, last uint64) bool {
+	for c := range n.storedCommands(first, last) {
+		if _, is := c.(storage.Bind); is {
+			return true
+		}
+	}
+	return false
 }
 
 // isolate implements takeover.Leadership.Isolate. The library gets the entry as if a leader had sent it,
