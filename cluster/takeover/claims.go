@@ -36,8 +36,12 @@ func (t *Taker) Released() storage.NodeID {
 // TakeOverStatus returns this node's take-over status, for the other members.
 func (t *Taker) TakeOverStatus() *peerv1.Standing {
 	s := &peerv1.Standing{
-		Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Service.Serving(), Served: t.o.Service.Served(),
-		Outdone: t.IsOutdone(), Dismissed: t.dismissed.Load(),
+		Claim:     t.Claim(),
+		Accepted:  t.record.Load().GetAccepted(),
+		Halted:    !t.o.Service.Serving(),
+		Served:    t.o.Service.Served(),
+		Outdone:   t.IsOutdone(),
+		Dismissed: t.dismissed.Load(),
 	}
 	if c := s.GetClaim(); c != nil {
 		s.Seconds = new(t.o.Service.Seconds(c.GetBegan()))
@@ -73,7 +77,8 @@ func (t *Taker) Admits(id storage.NodeID) bool {
 		return false
 	case !names(own, id):
 		return true
-	case !t.o.Service.Serving(): // It may be an old image of the only voter, whose claim the member has once accepted.
+	case !t.o.Service.Serving():
+		// It may be an old image of the only voter, whose claim the member has once accepted.
 		return false
 	}
 	if n, _ := t.o.Members.Get(id); n.Removed { // The peer port refuses it anyway.

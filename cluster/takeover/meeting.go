@@ -114,7 +114,8 @@ func (t *Taker) isDismissed(c *peerv1.TakeOverClaim) bool {
 		s, current := t.o.Peers.TakeOverStatus(n.ID)
 		return current && !s.GetOutdone() && s.GetDismissed() == c.GetId()
 	}
-	return c.GetId() != 0 && (t.dismissed.Load() == c.GetId() || slices.ContainsFunc(t.o.Members.Others(), dismisses))
+	return c.GetId() != 0 &&
+		(t.dismissed.Load() == c.GetId() || slices.ContainsFunc(t.o.Members.Others(), dismisses))
 }
 
 // Meet judges the take-over status of a member, and acts on the result. answers is true if a node answers at
@@ -234,7 +235,7 @@ func (t *Taker) haltIfStopped() {
 	case r.GetRival() != "":
 		t.o.Service.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, r.GetRival()))
 	case r.GetOutdoneBy() != "":
-		t.o.Service.Rejoin(fmt.Errorf("nodes have taken over, and the side of %s continues without the data of this node",
-			r.GetOutdoneBy()))
+		t.o.Service.Rejoin(fmt.Errorf(
+			"nodes have taken over, and the side of %s continues without the data of this node", r.GetOutdoneBy()))
 	}
 }

@@ -248,7 +248,8 @@ func (q *Query) bootSize(in *dhcp.Ingress) int {
 // bootOrder lists the options that a vendor area of 64 octets is used for, most important first (RFC 1497;
 // BP-006). It never changes.
 var bootOrder = [...]uint8{
-	opt4.SubnetMask, opt4.Routers, opt4.DNSServers, opt4.DomainName, opt4.Hostname, opt4.RootPath, opt4.BootSize, opt4.ExtensionsPath,
+	opt4.SubnetMask, opt4.Routers, opt4.DNSServers, opt4.DomainName, opt4.Hostname, opt4.RootPath,
+	opt4.BootSize, opt4.ExtensionsPath,
 }
 
 // bootOptions returns the options of a BOOTREPLY: those of bootOrder, then all other configured options that

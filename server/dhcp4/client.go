@@ -13,11 +13,6 @@ import (
 	"port67/storage/option/opt4"
 )
 
-// The options that this package itself reads or writes (RFC 2132 unless noted).
-const (
-	optNonceCapable = opt4.NonceCapable // RFC 6704
-)
-
 // The maximum sizes of client-supplied values that are stored in the log. A single option has at most 255
 // octets, but the fragments of an option are concatenated (RFC 3396).
 const (
@@ -197,7 +192,7 @@ func (q *Query) secs() uint16 {
 // renewable reports whether the client can be told to renew by a DHCPFORCERENEW that names this exchange
 // (RFC 6704 §3.1.1).
 func (q *Query) renewable() bool {
-	algorithms, ok := q.Options.Get(optNonceCapable)
+	algorithms, ok := q.Options.Get(opt4.NonceCapable)
 	return ok && q.XID != 0 && AcceptsForceRenew(algorithms)
 }
 

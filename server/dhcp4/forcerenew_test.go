@@ -13,7 +13,7 @@ import (
 
 // capable is a message of a client that can be told to renew.
 func capable(kind MessageType, xid uint32, options ...Option) *Query {
-	q := query(kind, 1, append(options, with(optNonceCapable, []byte{1}))...)
+	q := query(kind, 1, append(options, with(opt4.NonceCapable, []byte{1}))...)
 	q.XID = xid
 	return q
 }
@@ -29,10 +29,10 @@ func TestReply_RFC6704_3_1_3_Nonce(t *testing.T) {
 			t.Fatalf("got %v, want an ACK", a)
 		}
 		wantOption(t, &a.msg, opt4.Authentication, secret.Nonce(a.msg.YIAddr, xid, w.now+1))
-		wantOption(t, &a.msg, optNonceCapable, nil)
+		wantOption(t, &a.msg, opt4.NonceCapable, nil)
 	}
 	offer := w.exchange(capable(Discover, 1), heard("", ""))
-	wantOption(t, &offer.msg, optNonceCapable, []byte{1})
+	wantOption(t, &offer.msg, opt4.NonceCapable, []byte{1})
 	wantOption(t, &offer.msg, opt4.Authentication, nil)
 	a := offer.msg.YIAddr.String()
 	wantNonce(w.exchange(capable(Request, 1, with(opt4.RequestedAddress, a), with(opt4.ServerID, addrN1)), heard("", "")), 1)
@@ -59,9 +59,9 @@ func TestReply_RFC6704_3_1_3_NoNonce(t *testing.T) {
 		change func(*config.Config)
 	}{
 		{"the client does not know it", query(Request, 1), func(*config.Config) {}},
-		{"no algorithm of ours", query(Request, 1, with(optNonceCapable, []byte{2})), func(*config.Config) {}},
+		{"no algorithm of ours", query(Request, 1, with(opt4.NonceCapable, []byte{2})), func(*config.Config) {}},
 		{"no exchange to refer to", capable(Request, 0), func(*config.Config) {}},
-		{"not wanted", capable(Request, 1), func(c *config.Config) { c.NeverSend = []uint8{optNonceCapable} }},
+		{"not wanted", capable(Request, 1), func(c *config.Config) { c.NeverSend = []uint8{opt4.NonceCapable} }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())

@@ -97,9 +97,9 @@ func (b *builder) short(octets ...byte) []byte {
 // §3.1.4).
 func (b *builder) nonce(m *Message) {
 	switch {
-	case b.d.nonces == nil || b.g.NeverSend[optNonceCapable]:
+	case b.d.nonces == nil || b.g.NeverSend[opt4.NonceCapable]:
 	case m.Type == OfferMsg:
-		b.put(optNonceCapable, rankRequested, []byte{HMACMD5})
+		b.put(opt4.NonceCapable, rankRequested, []byte{HMACMD5})
 	case m.Type == ACK && b.d.query.Type != Inform:
 		b.put(opt4.Authentication, RankKeep, b.d.nonces.Nonce(m.YIAddr, m.XID, b.g.now))
 	}
@@ -154,9 +154,9 @@ func (b *builder) mask() { b.value(opt4.SubnetMask, RankKeep) }
 // their own rules (V4-051, V4-052, V4-055).
 func (b *builder) value(code uint8, rank uint16) {
 	switch code {
-	case 0, opt4.RequestedAddress, opt4.LeaseTime, opt4.Overload, opt4.MessageType, opt4.ServerID, opt4.ParameterList,
-		opt4.MaxSize, opt4.T1, opt4.T2, opt4.ClientID, opt4.RapidCommit, opt4.FQDN, opt4.RelayInfo, opt4.SubnetSelection,
-		opt4.Authentication, optNonceCapable, 255:
+	case opt4.Pad, opt4.RequestedAddress, opt4.LeaseTime, opt4.Overload, opt4.MessageType, opt4.ServerID,
+		opt4.ParameterList, opt4.MaxSize, opt4.T1, opt4.T2, opt4.ClientID, opt4.RapidCommit, opt4.FQDN,
+		opt4.RelayInfo, opt4.SubnetSelection, opt4.Authentication, opt4.NonceCapable, opt4.End:
 		return
 	case opt4.SubnetMask:
 		rank = RankKeep

@@ -25,8 +25,8 @@ type Stats struct {
 	LeaderKnown bool
 	Voters      int
 	VotersAlive int
-	// FailureTolerance is the number of voters that can still fail without losing the quorum, or −1 if the quorum
-	// is lost.
+	// FailureTolerance is the number of voters that can still fail without losing the quorum, or −1 if the
+	// quorum is lost.
 	FailureTolerance int
 	// Arbiter says whether one of two nodes can take over by itself.
 	Arbiter membership.Arbiter

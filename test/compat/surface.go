@@ -22,8 +22,9 @@ var expected = regexp.MustCompile(`^\./proto/[\w/]+\.\w+Client\.\w+: added$`)
 
 // removed matches the names that this release removes on purpose. The release notes have the upgrade step for
 // each. The pattern is emptied at each release.
-var removed = regexp.MustCompile(`GetStatusResponse\)?\.((Get)?(LossesBearable|WayBack)|losses_bearable|way_back)\b|` +
-	`ExplainRequest\)?\.((Get)?Asked|asked)\b`)
+var removed = regexp.MustCompile(
+	`GetStatusResponse\)?\.((Get)?(LossesBearable|WayBack)|losses_bearable|way_back)\b|` +
+		`ExplainRequest\)?\.((Get)?Asked|asked)\b`)
 
 // compare returns one sorted line for each incompatible change.
 func compare(old, now *surface) (out []string) {

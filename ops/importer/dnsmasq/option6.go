@@ -15,9 +15,9 @@ import (
 
 // optionNames6 holds the names that can follow option6:.
 var optionNames6 = map[string]uint16{
-	"vendor-opts": 17, "sip-server-domain": 21, "sip-server": 22, "dns-server": opt6.DNSServers, "domain-search": 24,
+	"vendor-opts": 17, "sip-server-domain": 21, "sip-server": 22, "dns-server": 23, "domain-search": 24,
 	"nis-server": 27, "nis+-server": 28, "nis-domain": 29, "nis+-domain": 30, "sntp-server": 31,
-	"information-refresh-time": 32, "posix-timezone": 41, "tzdb-timezone": 42, "ntp-server": opt6.NTPServer,
+	"information-refresh-time": 32, "posix-timezone": 41, "tzdb-timezone": 42, "ntp-server": 56,
 	"bootfile-url": 59, "bootfile-param": 60,
 }
 

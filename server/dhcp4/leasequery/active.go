@@ -26,7 +26,8 @@ const (
 
 // defaultActiveOptions lists the options for a requester that sends no parameter request list.
 var defaultActiveOptions = []byte{
-	opt4.LeaseTime, opt4.T1, opt4.T2, opt4.LastTransaction, opt4.StateStart, opt4.State, opt4.DataSource, opt4.RelayInfo,
+	opt4.LeaseTime, opt4.T1, opt4.T2, opt4.LastTransaction, opt4.StateStart, opt4.State, opt4.DataSource,
+	opt4.RelayInfo,
 }
 
 // Active is one DHCPACTIVELEASEQUERY (RFC 7724). It first reports the changes since a given time, if

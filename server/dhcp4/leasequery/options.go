@@ -175,8 +175,9 @@ func (b *builder) effective() *config.Effective {
 func (b *builder) configured(code uint8) []byte {
 	f := b.report
 	switch code {
-	case 0, opt4.RequestedAddress, opt4.Overload, opt4.MessageType, opt4.ServerID, opt4.ParameterList, opt4.MaxSize,
-		opt4.RapidCommit, opt4.SubnetSelection, opt4.Status, opt4.QueryStart, opt4.QueryEnd, opt4.VPN, 255:
+	case opt4.Pad, opt4.RequestedAddress, opt4.Overload, opt4.MessageType, opt4.ServerID, opt4.ParameterList,
+		opt4.MaxSize, opt4.RapidCommit, opt4.SubnetSelection, opt4.Status, opt4.QueryStart, opt4.QueryEnd,
+		opt4.VPN, opt4.End:
 		return nil
 	}
 	e := b.effective()

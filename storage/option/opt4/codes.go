@@ -1,5 +1,5 @@
-// Package opt4 names the codes of the DHCPv4 options that the programs treat specially. Package option has the
-// names and formats of all options.
+// Package opt4 names the codes of the DHCPv4 options that the programs treat specially. Package option has
+// the names and formats of all options.
 //
 // This package is pure.
 package opt4

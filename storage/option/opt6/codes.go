@@ -1,5 +1,5 @@
-// Package opt6 names the codes of the DHCPv6 options that the programs treat specially. Package option6 has the
-// names and formats of all options.
+// Package opt6 names the codes of the DHCPv6 options that the programs treat specially. Package option6 has
+// the names and formats of all options.
 //
 // This package is pure.
 package opt6
