@@ -46,8 +46,7 @@ DEVICES is the number of devices that have got no address, or - if it is unknown
 with > means that the problem already existed when the nodes started.`,
 		Example: "  dhcpctl alarm list\n  dhcpctl alarm list -o wide", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewAlarmServiceClient,
-				adminv1.AlarmServiceClient.ListAlarms, &adminv1.ListAlarmsRequest{})
+			resp, err := inv.API(c).ListAlarms(c.Context(), &adminv1.ListAlarmsRequest{})
 			if err != nil {
 				return err
 			}
@@ -118,8 +117,7 @@ func alarmAge(a *adminv1.Alarm) string {
 
 // bootAlarms returns the alarms of nodes that lack boot files.
 func bootAlarms(inv *invocation.Invocation, c *cobra.Command) ([]*adminv1.Alarm, error) {
-	resp, err := invocation.Call(inv, c, adminv1.NewAlarmServiceClient,
-		adminv1.AlarmServiceClient.ListAlarms, &adminv1.ListAlarmsRequest{})
+	resp, err := inv.API(c).ListAlarms(c.Context(), &adminv1.ListAlarmsRequest{})
 	return slices.DeleteFunc(resp.GetAlarms(),
 		func(a *adminv1.Alarm) bool { return a.GetKind() != "boot_files_missing" }), err
 }
@@ -148,8 +146,7 @@ that got no address. SEEN BY names the nodes that found the problem.`,
 				}
 			}
 			for more := true; more; more = req.GetPageToken() != "" {
-				page, err := invocation.Call(inv, c, adminv1.NewAlarmServiceClient,
-					adminv1.AlarmServiceClient.ListAlarmHistory, req)
+				page, err := inv.API(c).ListAlarmHistory(c.Context(), req)
 				if err != nil {
 					return err
 				}
@@ -210,11 +207,10 @@ is over. The command needs no quorum.`,
 			if err != nil {
 				return cli.Usagef(c, "--for %s: must be a number with a unit, as in 30m, 12h or 7d", duration)
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewAlarmServiceClient, adminv1.AlarmServiceClient.MuteAlarm,
-				&adminv1.MuteAlarmRequest{
-					Alarm: args[0], Duration: durationpb.New(time.Duration(seconds) * time.Second), Reason: reason,
-					ValidateOnly: inv.DryRun,
-				})
+			resp, err := inv.API(c).MuteAlarm(c.Context(), &adminv1.MuteAlarmRequest{
+				Alarm: args[0], Duration: durationpb.New(time.Duration(seconds) * time.Second), Reason: reason,
+				ValidateOnly: inv.DryRun,
+			})
 			if err != nil {
 				return err
 			}
@@ -233,7 +229,7 @@ func alarmUnmute(inv *invocation.Invocation) *cobra.Command {
 		Long:    "End a mute early. ALARM is a subject or a kind, as in dhcpctl alarm mute.",
 		Example: `  dhcpctl alarm unmute "node n3"`, Args: cli.Exactly("ALARM"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewAlarmServiceClient, adminv1.AlarmServiceClient.UnmuteAlarm,
+			resp, err := inv.API(c).UnmuteAlarm(c.Context(),
 				&adminv1.UnmuteAlarmRequest{Alarm: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err

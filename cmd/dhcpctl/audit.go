@@ -49,8 +49,7 @@ func auditList(inv *invocation.Invocation) *cobra.Command {
 			err := invocation.Pages(func(token string) (string, error) {
 				req.PageToken = token
 				req.PageSize = limit - int32(len(all.GetRecords()))
-				page, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-					adminv1.AccessServiceClient.ListAudit, req)
+				page, err := inv.API(c).ListAudit(c.Context(), req)
 				all.Records, all.NextPageToken = append(all.GetRecords(), page.GetRecords()...), page.GetNextPageToken()
 				if len(all.GetRecords()) >= int(limit) {
 					return "", err
@@ -124,8 +123,8 @@ the change affected, provided that the node's history still contains the change.
 			if err != nil {
 				return cli.Usagef(c, "%q is not the number of an audit record: see dhcpctl audit list", args[0])
 			}
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.GetAuditRecord, &adminv1.GetAuditRecordRequest{Number: n, Stale: inv.Stale})
+			resp, err := inv.APIWithin(c, invocation.WaitLong).GetAuditRecord(c.Context(),
+				&adminv1.GetAuditRecordRequest{Number: n, Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
@@ -178,13 +177,9 @@ records to an earlier export, give the number of its last record with --after.`,
 func eachRecord(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ExportAuditRequest,
 	f func(*adminv1.AuditRecord) error,
 ) error {
-	conn, err := inv.Dial(c)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := inv.Deadline(c, invocation.WaitLong)
 	defer cancel()
-	stream, err := adminv1.NewAccessServiceClient(conn).ExportAudit(ctx, req)
+	stream, err := inv.API(c).ExportAudit(ctx, req)
 	for err == nil {
 		var resp *adminv1.ExportAuditResponse
 		if resp, err = stream.Recv(); err == nil {

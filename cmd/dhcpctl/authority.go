@@ -22,8 +22,7 @@ certificate is not revoked: if it has leaked, see docs/security.md.`,
 		Example: "  dhcpctl node renew-certificate n2",
 		Args:    cli.Exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.RenewCertificate,
+			resp, err := inv.APIWithin(c, invocation.WaitLong).RenewCertificate(c.Context(),
 				&adminv1.RenewCertificateRequest{Node: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -54,8 +53,7 @@ Their status and fingerprints are printed on standard error.`,
 		Example: "  dhcpctl cluster authority show > ca.new",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.GetAuthorities, &adminv1.GetAuthoritiesRequest{})
+			resp, err := inv.API(c).GetAuthorities(c.Context(), &adminv1.GetAuthoritiesRequest{})
 			if err != nil {
 				return err
 			}
@@ -82,8 +80,8 @@ authority signs the certificates of accounts. Every member must be running.`,
 		Example: "  dhcpctl cluster authority add",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.AddAuthority, &adminv1.AddAuthorityRequest{ValidateOnly: inv.DryRun})
+			resp, err := inv.APIWithin(c, invocation.WaitLong).AddAuthority(c.Context(),
+				&adminv1.AddAuthorityRequest{ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
@@ -110,8 +108,8 @@ interrupted, run it again.`,
 			if err != nil {
 				return err
 			}
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.RetireAuthority, &adminv1.RetireAuthorityRequest{ValidateOnly: inv.DryRun})
+			resp, err := inv.APIWithin(c, invocation.WaitLong).RetireAuthority(c.Context(),
+				&adminv1.RetireAuthorityRequest{ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}

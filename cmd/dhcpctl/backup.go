@@ -169,8 +169,7 @@ func acceptChanges(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 // changes.
 func fetchChanges(inv *invocation.Invocation, c *cobra.Command, req *adminv1.CreateBackupRequest, dir string,
 ) (string, *backup.Archive, error) {
-	cluster, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{})
+	cluster, err := inv.Status(c)
 	if err != nil {
 		return "", nil, err
 	}
@@ -242,11 +241,7 @@ func receiveBackup(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Cr
 	to io.Writer) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
-	conn, err := inv.Dial(c)
-	if err != nil {
-		return err
-	}
-	stream, err := adminv1.NewBackupServiceClient(conn).CreateBackup(ctx, req)
+	stream, err := inv.API(c).CreateBackup(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -354,10 +349,9 @@ than the status says.`,
 			if err := inv.Confirm(c, "%s", question); err != nil {
 				return err
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.EndRecovery, &adminv1.EndRecoveryRequest{
-					ValidateOnly: inv.DryRun, Probe: probe,
-				})
+			resp, err := inv.API(c).EndRecovery(c.Context(), &adminv1.EndRecoveryRequest{
+				ValidateOnly: inv.DryRun, Probe: probe,
+			})
 			if err != nil {
 				return err
 			}

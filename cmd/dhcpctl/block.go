@@ -137,8 +137,7 @@ func describeBlocks(blocks []*adminv1.DeviceBlock) string {
 
 func draftBlocks(inv *invocation.Invocation, c *cobra.Command, req *adminv1.DraftDeviceBlockRequest,
 ) (*adminv1.DraftDeviceBlockResponse, error) {
-	return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewDeviceServiceClient,
-		adminv1.DeviceServiceClient.DraftDeviceBlock, req)
+	return inv.APIWithin(c, invocation.WaitLong).DraftDeviceBlock(c.Context(), req)
 }
 
 // applyBlocks prints the notes of a draft, and applies its text. name and result are as in
@@ -166,8 +165,7 @@ dhcpctl audit list shows who has blocked a device, and when. The command needs n
 		RunE: func(c *cobra.Command, _ []string) error {
 			all := &adminv1.ListDeviceBlocksResponse{}
 			err := invocation.Pages(func(token string) (string, error) {
-				page, err := invocation.Call(inv, c, adminv1.NewDeviceServiceClient,
-					adminv1.DeviceServiceClient.ListDeviceBlocks,
+				page, err := inv.API(c).ListDeviceBlocks(c.Context(),
 					&adminv1.ListDeviceBlocksRequest{PageSize: leasePage, PageToken: token})
 				all.Blocks = append(all.Blocks, page.GetBlocks()...)
 				return page.GetNextPageToken(), err

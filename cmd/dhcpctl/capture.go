@@ -180,8 +180,7 @@ func startCaptures(inv *invocation.Invocation, ctx context.Context, c *cobra.Com
 		one, err := startCapture(inv, ctx, inv.Link, conn, req)
 		return []*captureStream{one}, err
 	}
-	members, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
+	members, err := inv.API(c).ListNodes(c.Context(), &adminv1.ListNodesRequest{})
 	if err != nil {
 		return nil, err
 	}

@@ -188,8 +188,7 @@ func checkedSubnets(inv *invocation.Invocation, c *cobra.Command, subnet string)
 		all, err := allSubnets(inv, c, true)
 		return all.GetSubnets(), err
 	}
-	one, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient,
-		adminv1.SubnetServiceClient.GetSubnet, &adminv1.GetSubnetRequest{Prefix: subnet, Stale: true})
+	one, err := inv.API(c).GetSubnet(c.Context(), &adminv1.GetSubnetRequest{Prefix: subnet, Stale: true})
 	if s := status.Convert(err); s.Code() == codes.NotFound {
 		err = cli.Usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
 	} else if s.Code() == codes.InvalidArgument {

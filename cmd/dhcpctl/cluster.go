@@ -167,10 +167,9 @@ on that node. Keep the token secret: anybody who has it can add a node to the cl
 		Example: "  dhcpctl cluster token\n  dhcpctl cluster token --valid-for 10m -o json | jq -r .token",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.CreateToken, &adminv1.CreateTokenRequest{
-					ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
-				})
+			resp, err := inv.API(c).CreateToken(c.Context(), &adminv1.CreateTokenRequest{
+				ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
+			})
 			if err != nil {
 				return err
 			}
@@ -210,8 +209,7 @@ The command is refused if the cluster would lose its quorum.`,
 		Args:    cli.Exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			// Remove the node by ID, in case another node joins under the same name while the prompt is open.
-			n, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetNode,
-				&adminv1.GetNodeRequest{Node: args[0]})
+			n, err := inv.API(c).GetNode(c.Context(), &adminv1.GetNodeRequest{Node: args[0]})
 			if err != nil {
 				return err
 			}
@@ -221,8 +219,7 @@ The command is refused if the cluster would lose its quorum.`,
 				warning = "; make sure that it is switched off, because a node that is cut off keeps answering clients"
 			}
 			remove := func(validateOnly bool) (*adminv1.RemoveNodeResponse, error) {
-				return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-					adminv1.ClusterServiceClient.RemoveNode,
+				return inv.APIWithin(c, invocation.WaitLong).RemoveNode(c.Context(),
 					&adminv1.RemoveNodeRequest{Node: n.GetNode().GetId(), ValidateOnly: validateOnly})
 			}
 			asked := inv.Interactive && !inv.Yes && !inv.DryRun
@@ -258,8 +255,7 @@ witness, is drained, or reaches fewer nodes than another node does.`,
 		Args:    cli.Between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.TransferLeadershipRequest{Node: strings.Join(args, ""), ValidateOnly: inv.DryRun}
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.TransferLeadership, req)
+			resp, err := inv.APIWithin(c, invocation.WaitLong).TransferLeadership(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -293,8 +289,7 @@ node. Reconnect that node or switch it off, and do not repeat the command.`,
 				return cli.Usagef(c, "DURATION %s: must be a number with a unit, as in 90m or 6h", args[0])
 			}
 			req := &adminv1.AdvanceTimeRequest{By: durationpb.New(by), ValidateOnly: true}
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.AdvanceTime, req)
+			resp, err := inv.API(c).AdvanceTime(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -305,8 +300,7 @@ node. Reconnect that node or switch it off, and do not repeat the command.`,
 			}
 			if !inv.DryRun {
 				req.ValidateOnly = false
-				resp, err = invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-					adminv1.ClusterServiceClient.AdvanceTime, req)
+				resp, err = inv.API(c).AdvanceTime(c.Context(), req)
 				if err != nil {
 					return err
 				}

@@ -119,8 +119,7 @@ func completeWith(inv *invocation.Invocation, list lister) completer {
 
 // nodeNames lists the names of the nodes.
 func nodeNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
+	resp, err := inv.APIWithin(c, completionTimeout).ListNodes(c.Context(), &adminv1.ListNodesRequest{})
 	return humanize.Each(resp.GetNodes(), (*adminv1.Node).GetName), err
 }
 
@@ -139,8 +138,7 @@ func subnetPrefixes(inv *invocation.Invocation, c *cobra.Command, _ string) ([]s
 // leaseAddresses lists addresses that have leases. If there are too many, it prefers the bound leases.
 func leaseAddresses(inv *invocation.Invocation, c *cobra.Command, begin string) ([]string, error) {
 	list := func(statuses ...adminv1.LeaseStatus) ([]string, error) {
-		resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewLeaseServiceClient,
-			adminv1.LeaseServiceClient.ListLeases,
+		resp, err := inv.APIWithin(c, completionTimeout).ListLeases(c.Context(),
 			&adminv1.ListLeasesRequest{Search: begin, Statuses: statuses, PageSize: completionsMax, Stale: true})
 		return humanize.Each(resp.GetLeases(), (*adminv1.Lease).GetAddress), err
 	}
@@ -155,8 +153,7 @@ func leaseAddresses(inv *invocation.Invocation, c *cobra.Command, begin string) 
 
 // reservationKeys lists the addresses and hardware addresses that identify reservations.
 func reservationKeys(inv *invocation.Invocation, c *cobra.Command, begin string) (keys []string, err error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewReservationServiceClient,
-		adminv1.ReservationServiceClient.ListReservations,
+	resp, err := inv.APIWithin(c, completionTimeout).ListReservations(c.Context(),
 		&adminv1.ListReservationsRequest{Search: begin, PageSize: completionsMax, Stale: true})
 	for _, r := range resp.GetReservations() {
 		for _, key := range append([]string{r.GetAddress()}, r.GetHardware()...) {
@@ -170,30 +167,29 @@ func reservationKeys(inv *invocation.Invocation, c *cobra.Command, begin string)
 
 // zoneNames lists the zones into which names are written.
 func zoneNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewNameServiceClient,
-		adminv1.NameServiceClient.ListZones, &adminv1.ListZonesRequest{Stale: true})
+	resp, err := inv.APIWithin(c, completionTimeout).ListZones(c.Context(),
+		&adminv1.ListZonesRequest{Stale: true})
 	return humanize.Each(resp.GetZones(), (*adminv1.Zone).GetName), err
 }
 
 // zoneKeyNames lists the keys for DNS servers.
 func zoneKeyNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewNameServiceClient,
-		adminv1.NameServiceClient.ListZoneKeys, &adminv1.ListZoneKeysRequest{Stale: true})
+	resp, err := inv.APIWithin(c, completionTimeout).ListZoneKeys(c.Context(),
+		&adminv1.ListZoneKeysRequest{Stale: true})
 	return humanize.Each(resp.GetKeys(), (*adminv1.ZoneKey).GetName), err
 }
 
 // troubledNames lists names that cannot be resolved.
 func troubledNames(inv *invocation.Invocation, c *cobra.Command, begin string) ([]string, error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewNameServiceClient,
-		adminv1.NameServiceClient.ListNames,
+	resp, err := inv.APIWithin(c, completionTimeout).ListNames(c.Context(),
 		&adminv1.ListNamesRequest{Search: begin, Troubled: true, PageSize: completionsMax, Stale: true})
 	return humanize.Each(resp.GetNames(), (*adminv1.Name).GetName), err
 }
 
 // revisionNumbers lists the revisions with their comments, newest first.
 func revisionNumbers(inv *invocation.Invocation, c *cobra.Command, _ string) (numbers []string, err error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.ListRevisions, &adminv1.ListRevisionsRequest{Stale: true})
+	resp, err := inv.APIWithin(c, completionTimeout).ListRevisions(c.Context(),
+		&adminv1.ListRevisionsRequest{Stale: true})
 	for _, r := range resp.GetRevisions() {
 		numbers = append(numbers, fmt.Sprintf("%d\t%s", r.GetRevision(), r.GetComment()))
 	}

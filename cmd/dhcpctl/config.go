@@ -251,8 +251,7 @@ and comment. With -o wide, up to ten changes of each revision are named.`,
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			list := func(changes bool) (*adminv1.ListRevisionsResponse, error) {
-				return invocation.Call(inv, c, adminv1.NewConfigServiceClient,
-					adminv1.ConfigServiceClient.ListRevisions,
+				return inv.API(c).ListRevisions(c.Context(),
 					&adminv1.ListRevisionsRequest{Stale: inv.Stale, Changes: changes})
 			}
 			resp, err := list(false)

@@ -146,8 +146,8 @@ func (j *editJob) apply(c *cobra.Command, source string) error {
 	if err != nil {
 		return err
 	}
-	resp, err := invocation.CallWithin(j.inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
+	resp, err := j.inv.APIWithin(c, configchange.Timeout(source)).ApplyConfig(c.Context(),
+		&adminv1.ApplyConfigRequest{
 			Source: source, Name: j.file, Comment: j.comment, ExpectedRevision: &d.Revision,
 			ValidateOnly: j.inv.DryRun,
 			Interactive:  j.inv.Interactive,

@@ -46,8 +46,7 @@ machine to be reinstalled.`,
 func confirmRestore(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ConfirmRestoreRequest) error {
 	confirm := func(validateOnly bool) (*adminv1.ConfirmRestoreResponse, error) {
 		req.ValidateOnly = validateOnly
-		return invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-			adminv1.ClusterServiceClient.ConfirmRestore, req)
+		return inv.API(c).ConfirmRestore(c.Context(), req)
 	}
 	resp, err := confirm(true)
 	if err != nil {

@@ -37,8 +37,7 @@ hours.`,
 			if len(args) > 0 {
 				req.Account = args[0]
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.CreateLoginLink, req)
+			resp, err := inv.API(c).CreateLoginLink(c.Context(), req)
 			if err != nil {
 				return err
 			}

@@ -67,8 +67,7 @@ needs no quorum. It fails if no device matches.`,
 // findDevices returns the devices that match a text. It fails if there are none.
 func findDevices(inv *invocation.Invocation, c *cobra.Command, text string,
 ) (*adminv1.FindDevicesResponse, error) {
-	resp, err := invocation.Call(inv, c, adminv1.NewDeviceServiceClient,
-		adminv1.DeviceServiceClient.FindDevices, &adminv1.FindDevicesRequest{Search: text})
+	resp, err := inv.API(c).FindDevices(c.Context(), &adminv1.FindDevicesRequest{Search: text})
 	if err == nil && len(resp.GetDevices()) == 0 {
 		return nil, fmt.Errorf("device %s: no lease, reservation or remembered message matches: give the "+
 			"hardware address of the device, as on its label", text)
@@ -225,14 +224,12 @@ func addForecasts(p *output.Pairs, d *adminv1.Device) (subnets []string) {
 // addProblems adds the findings about the device's subnets, and the problems of the whole cluster. It omits
 // the findings about sources, because the device's advice names the sources that concern the device.
 func addProblems(inv *invocation.Invocation, c *cobra.Command, p *output.Pairs, subnets []string) {
-	resp, err := invocation.Call(inv, c, adminv1.NewDoctorServiceClient,
-		adminv1.DoctorServiceClient.ListFindings,
+	resp, err := inv.API(c).ListFindings(c.Context(),
 		&adminv1.ListFindingsRequest{OnlyAlarms: true, AlarmSubnets: subnets})
 	if err != nil {
 		p.Add("problems", "unknown: "+inv.Link.DescribeError(err))
 	}
-	sources, _ := invocation.Call(inv, c, adminv1.NewSourceServiceClient,
-		adminv1.SourceServiceClient.ListSources, &adminv1.ListSourcesRequest{Stale: true})
+	sources, _ := inv.API(c).ListSources(c.Context(), &adminv1.ListSourcesRequest{Stale: true})
 	for _, f := range resp.GetFindings() {
 		if slices.ContainsFunc(sources.GetSources(), func(s *adminv1.Source) bool {
 			return s.GetTrouble() != "" && s.GetRemedy() == f.GetRemedy() // A remedy names its source.
@@ -262,8 +259,7 @@ func deviceTables(inv *invocation.Invocation, c *cobra.Command, d *adminv1.Devic
 		}
 	}
 	// The call fails if the node keeps no history, or if the device is only a reservation for a place.
-	past, _ := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
-		adminv1.LeaseServiceClient.ListLeaseHistory,
+	past, _ := inv.API(c).ListLeaseHistory(c.Context(),
 		&adminv1.ListLeaseHistoryRequest{Client: d.GetKey(), PageSize: deviceEvents})
 	if len(past.GetEvents()) == 0 {
 		return nil
@@ -368,8 +364,7 @@ func allDevices(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListD
 		if req.PageSize = leasePage; limit > 0 {
 			req.PageSize = int32(min(leasePage, limit-len(devices)))
 		}
-		page, err := invocation.Call(inv, c, adminv1.NewDeviceServiceClient,
-			adminv1.DeviceServiceClient.ListDevices, req)
+		page, err := inv.API(c).ListDevices(c.Context(), req)
 		if err != nil {
 			return nil, err
 		}
@@ -452,8 +447,7 @@ If a value contains a comma, put double quotes around the whole label, as in
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			req.Devices, req.ValidateOnly = args, inv.DryRun
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewDeviceServiceClient,
-				adminv1.DeviceServiceClient.ReserveDevices, req)
+			resp, err := inv.APIWithin(c, invocation.WaitLong).ReserveDevices(c.Context(), req)
 			if err != nil {
 				return err
 			}

@@ -54,11 +54,8 @@ func collectFacts(inv *invocation.Invocation, c *cobra.Command) *doctor.Facts {
 	ctx, cancel := inv.Deadline(c, invocation.WaitDefault)
 	defer cancel()
 	f := &doctor.Facts{Facts: checks.Facts{Now: time.Now()}}
-	conn, err := inv.Dial(c)
-	if err == nil {
-		f.Status, err = adminv1.NewClusterServiceClient(conn).GetStatus(ctx,
-			&adminv1.GetStatusRequest{AllNodes: true})
-	}
+	var err error
+	f.Status, err = inv.API(c).GetStatus(ctx, &adminv1.GetStatusRequest{AllNodes: true})
 	if !inv.NotLinux {
 		if here := doctor.LookAround(ctx); len(inv.Link.Servers) == 0 || here.Serves() {
 			f.Machine = here
@@ -102,8 +99,7 @@ func collectFacts(inv *invocation.Invocation, c *cobra.Command) *doctor.Facts {
 // addRestoreWait asks how long a restore would close the pools. That reads all leases, so it is a call of its
 // own, whose failure is not a problem.
 func addRestoreWait(inv *invocation.Invocation, c *cobra.Command, f *doctor.Facts) {
-	status, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{RestoreWait: true})
+	status, err := inv.API(c).GetStatus(c.Context(), &adminv1.GetStatusRequest{RestoreWait: true})
 	if err != nil {
 		f.NotAsked = append(f.NotAsked, "the wait after a restore: "+inv.Link.DescribeError(err))
 	}
@@ -116,8 +112,7 @@ func addBootFiles(inv *invocation.Invocation, c *cobra.Command, f *doctor.Facts)
 		if n.GetSelf() || !n.GetAlive() {
 			continue
 		}
-		x, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-			adminv1.ClusterServiceClient.ExamineNode, &adminv1.ExamineNodeRequest{Node: n.GetName()})
+		x, err := inv.API(c).ExamineNode(c.Context(), &adminv1.ExamineNodeRequest{Node: n.GetName()})
 		if err != nil {
 			f.NotAsked = append(f.NotAsked, "boot files of node "+n.GetName()+": "+inv.Link.DescribeError(err))
 		} else {

@@ -95,10 +95,7 @@ func followEvents(inv *invocation.Invocation, c *cobra.Command, a *eventWatch) e
 	ctx, stop := untilStopped(c)
 	defer stop()
 	for {
-		conn, err := inv.Dial(c)
-		if err == nil {
-			err = printEvents(inv, ctx, adminv1.NewEventServiceClient(conn), a)
-		}
+		err := printEvents(inv, ctx, inv.API(c), a)
 		switch {
 		case err == nil, ctx.Err() != nil:
 			return nil

@@ -76,8 +76,7 @@ DHCPv6, any flag other than --duid discards all options of the remembered messag
 			if err := switchToNode(inv, c, d.node); err != nil {
 				return err
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewExplainServiceClient,
-				adminv1.ExplainServiceClient.Explain, &d.ExplainRequest)
+			resp, err := inv.API(c).Explain(c.Context(), &d.ExplainRequest)
 			if err != nil {
 				return err
 			}
@@ -198,8 +197,7 @@ func switchToNode(inv *invocation.Invocation, c *cobra.Command, name string) err
 	if name == "" {
 		return nil
 	}
-	resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.ListNodes,
-		&adminv1.ListNodesRequest{})
+	resp, err := inv.API(c).ListNodes(c.Context(), &adminv1.ListNodesRequest{})
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/cmd/dhcpctl/configchange"
-	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/internal/cli"
 	"port67/ops/exporter"
 	adminv1 "port67/proto/admin/v1"
@@ -20,8 +19,7 @@ import (
 // A site removes its subnets before it goes back, but Kea and Windows need the subnet of each lease, and a
 // delegated prefix lies outside of its subnet.
 func (j *exportJob) findSubnets(c *cobra.Command, leases []exporter.Lease) error {
-	history, err := invocation.Call(j.inv, c, adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.ListRevisions, &adminv1.ListRevisionsRequest{Stale: j.inv.Stale})
+	history, err := j.inv.API(c).ListRevisions(c.Context(), &adminv1.ListRevisionsRequest{Stale: j.inv.Stale})
 	if err != nil {
 		return err
 	}

@@ -50,8 +50,7 @@ func nodeForeignServers(inv *invocation.Invocation) *cobra.Command {
 // foreignServersOf returns what one node has noticed. An empty name stands for the connected node.
 func foreignServersOf(inv *invocation.Invocation, c *cobra.Command, node string,
 ) (*adminv1.ListForeignServersResponse, error) {
-	return invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.ListForeignServers, &adminv1.ListForeignServersRequest{Node: node})
+	return inv.API(c).ListForeignServers(c.Context(), &adminv1.ListForeignServersRequest{Node: node})
 }
 
 // addForeignServersOfOthers adds what the other nodes have noticed to resp. It warns of each node that does
@@ -59,8 +58,7 @@ func foreignServersOf(inv *invocation.Invocation, c *cobra.Command, node string,
 func addForeignServersOfOthers(inv *invocation.Invocation, c *cobra.Command,
 	resp *adminv1.ListForeignServersResponse,
 ) error {
-	list, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.ListNodes,
-		&adminv1.ListNodesRequest{})
+	list, err := inv.API(c).ListNodes(c.Context(), &adminv1.ListNodesRequest{})
 	if err != nil {
 		return err
 	}

@@ -147,8 +147,7 @@ func allHistory(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListL
 
 func askHistory(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListLeaseHistoryRequest,
 ) (*adminv1.ListLeaseHistoryResponse, error) {
-	return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewLeaseServiceClient,
-		adminv1.LeaseServiceClient.ListLeaseHistory, req)
+	return inv.APIWithin(c, invocation.WaitLong).ListLeaseHistory(c.Context(), req)
 }
 
 // historyTable prints events in human-readable form, followed by the gaps in the journal.

@@ -178,8 +178,7 @@ func importTable(inv *invocation.Invocation, c *cobra.Command, name string,
 // importRows asks the cluster to compare a table with its reservations, or to import the table.
 func importRows(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ImportReservationsRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
-	return invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
-		adminv1.ReservationServiceClient.ImportReservations, req)
+	return inv.APIWithin(c, waitEdit).ImportReservations(c.Context(), req)
 }
 
 // confirmRows shows what would change, and asks whether to continue without the refused rows.

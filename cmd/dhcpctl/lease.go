@@ -28,12 +28,6 @@ docs/operations/leases.md explains status, booking and lease time.`,
 		leaseQuarantine(inv), leaseClearDeclined(inv), leaseRenew(inv), leaseWatch(inv))
 }
 
-// leaseClient returns the client of LeaseService.
-func leaseClient(inv *invocation.Invocation, c *cobra.Command) (adminv1.LeaseServiceClient, error) {
-	conn, err := inv.Dial(c)
-	return adminv1.NewLeaseServiceClient(conn), err
-}
-
 // leaseList returns the command that lists leases.
 func leaseList(inv *invocation.Invocation) *cobra.Command {
 	var subnet, search, client, family string
@@ -147,8 +141,7 @@ func allLeases(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListLe
 		if limit > 0 {
 			req.PageSize = int32(min(leasePage, limit-len(all.Leases)))
 		}
-		page, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.ListLeases,
-			req)
+		page, err := inv.API(c).ListLeases(c.Context(), req)
 		if err != nil {
 			return nil, err
 		}
@@ -263,7 +256,7 @@ be the name or the hardware address of a device.`,
 		Example: "  dhcpctl lease show 10.67.1.5\n  dhcpctl lease show 2001:db8:1000:ab17::1",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
+			resp, err := inv.API(c).GetLease(c.Context(),
 				&adminv1.GetLeaseRequest{Address: args[0], Stale: inv.Stale})
 			if err != nil {
 				return err
@@ -283,8 +276,7 @@ be the name or the hardware address of a device.`,
 // getLease fetches one lease.
 func getLease(inv *invocation.Invocation, c *cobra.Command, address string,
 ) (*adminv1.GetLeaseResponse, error) {
-	return invocation.Call(inv, c, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.GetLease,
-		&adminv1.GetLeaseRequest{Address: address, Stale: inv.Stale})
+	return inv.API(c).GetLease(c.Context(), &adminv1.GetLeaseRequest{Address: address, Stale: inv.Stale})
 }
 
 // leasePairs prints a lease in human-readable form.
@@ -331,8 +323,7 @@ delegated prefix.`,
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.ReleaseLeaseRequest{Address: args[0], ValidateOnly: inv.DryRun}
-			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
-				adminv1.LeaseServiceClient.ReleaseLease, req)
+			resp, err := inv.API(c).ReleaseLease(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -387,11 +378,10 @@ without-quorum, every node must always confirm.`,
 			if err := inv.Confirm(c, "%s", question); err != nil {
 				return err
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
-				adminv1.LeaseServiceClient.DeleteLease, &adminv1.DeleteLeaseRequest{
-					Address: args[0], Force: force, ValidateOnly: inv.DryRun, WithoutNodes: without,
-					ExpectedClient: cmp.Or(l.GetClient(), lease.NoClient),
-				})
+			resp, err := inv.API(c).DeleteLease(c.Context(), &adminv1.DeleteLeaseRequest{
+				Address: args[0], Force: force, ValidateOnly: inv.DryRun, WithoutNodes: without,
+				ExpectedClient: cmp.Or(l.GetClient(), lease.NoClient),
+			})
 			if err != nil {
 				return err
 			}
@@ -423,8 +413,7 @@ addresses. To block more addresses, exclude them from the pool.`,
 		Example: "  dhcpctl lease quarantine 10.67.1.9",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
-				adminv1.LeaseServiceClient.QuarantineLease,
+			resp, err := inv.API(c).QuarantineLease(c.Context(),
 				&adminv1.QuarantineLeaseRequest{Address: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -473,8 +462,7 @@ running.`,
 			if err != nil {
 				return err
 			}
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewLeaseServiceClient,
-				adminv1.LeaseServiceClient.ClearDeclined,
+			resp, err := inv.APIWithin(c, invocation.WaitLong).ClearDeclined(c.Context(),
 				&adminv1.ClearDeclinedRequest{Address: address, ValidateOnly: inv.DryRun, Force: force})
 			if err != nil {
 				return err

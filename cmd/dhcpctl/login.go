@@ -101,8 +101,7 @@ node can be reached, the token is still deleted, and the exit code is not 0.`,
 				return inv.Report(&adminv1.LogoutResponse{}, "already logged out of context %s", name)
 			}
 			if err = inv.UseContext(c, &file.Contexts[file.Find(name)]); err == nil {
-				_, err = invocation.Call(inv, c, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.Logout,
-					&adminv1.LogoutRequest{})
+				_, err = inv.API(c).Logout(c.Context(), &adminv1.LogoutRequest{})
 			}
 			if failed := os.Remove(token); failed != nil {
 				return failed
@@ -153,14 +152,12 @@ func (l *login) run(addresses string) error {
 	if err := l.inv.UseContext(l.c, &l.saved); err != nil {
 		return err
 	}
-	me, err := invocation.Call(l.inv, l.c, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.WhoAmI,
-		&adminv1.WhoAmIRequest{})
+	me, err := l.inv.API(l.c).WhoAmI(l.c.Context(), &adminv1.WhoAmIRequest{})
 	if err != nil {
 		return err
 	}
 	// The context trusts what the cluster trusts: both authorities during a replacement, and one afterwards.
-	trusted, _ := invocation.Call(l.inv, l.c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.GetAuthorities, &adminv1.GetAuthoritiesRequest{})
+	trusted, _ := l.inv.API(l.c).GetAuthorities(l.c.Context(), &adminv1.GetAuthoritiesRequest{})
 	if all := humanize.Each(trusted.GetAuthorities(), (*adminv1.Authority).GetCertificate); len(all) > 0 {
 		if err := contexts.WritePrivate(l.saved.CA, []byte(strings.Join(all, ""))); err != nil {
 			return err

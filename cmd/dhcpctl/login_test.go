@@ -199,6 +199,7 @@ func TestLogin_Browser(t *testing.T) {
 		c:     &cobra.Command{},
 		saved: contexts.Context{Servers: servers},
 	}
+	l.c.SetContext(t.Context())
 	if token, err := l.withBrowser(&tls.Config{InsecureSkipVerify: true}); token != "secret" {
 		t.Errorf("got the token %q, %v; want the one from the browser", token, err)
 	}

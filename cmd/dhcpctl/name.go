@@ -60,7 +60,7 @@ func allNames(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ListNam
 		if limit > 0 {
 			req.PageSize = int32(min(leasePage, limit-len(all.Names)))
 		}
-		page, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListNames, req)
+		page, err := inv.API(c).ListNames(c.Context(), req)
 		all.Names, all.NextPageToken = append(all.Names, page.GetNames()...), page.GetNextPageToken()
 		req.Stale = true // The first page was up to date.
 		if limit > 0 && len(all.Names) >= limit {
@@ -108,7 +108,7 @@ which dhcpctl name list --troubled shows.`,
 		Example: "  dhcpctl name retry printer.example.org\n  dhcpctl name retry",
 		Args:    cli.Between(0, "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.RetryNames,
+			resp, err := inv.API(c).RetryNames(c.Context(),
 				&adminv1.RetryNamesRequest{Name: strings.Join(args, ""), ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err

@@ -31,8 +31,7 @@ func nodeList(inv *invocation.Invocation) *cobra.Command {
 		Example: "  dhcpctl node list -o wide",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
+			resp, err := inv.API(c).ListNodes(c.Context(), &adminv1.ListNodesRequest{})
 			if err != nil {
 				return err
 			}
@@ -122,8 +121,7 @@ func nodeShow(inv *invocation.Invocation) *cobra.Command {
 		Example: "  dhcpctl node show n2",
 		Args:    cli.Between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.GetNode, &adminv1.GetNodeRequest{Node: strings.Join(args, "")})
+			resp, err := inv.API(c).GetNode(c.Context(), &adminv1.GetNodeRequest{Node: strings.Join(args, "")})
 			if err != nil {
 				return err
 			}
@@ -168,8 +166,7 @@ itself.`,
 		Example: "  dhcpctl node drain n3",
 		Args:    cli.Exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.DrainNode,
+			resp, err := inv.APIWithin(c, invocation.WaitLong).DrainNode(c.Context(),
 				&adminv1.DrainNodeRequest{Node: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -189,8 +186,7 @@ func nodeUndrain(inv *invocation.Invocation) *cobra.Command {
 		Example: "  dhcpctl node undrain n3",
 		Args:    cli.Exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.UndrainNode,
+			resp, err := inv.APIWithin(c, invocation.WaitLong).UndrainNode(c.Context(),
 				&adminv1.UndrainNodeRequest{Node: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err

@@ -114,8 +114,7 @@ func stated[R interface {
 func updateMatching(inv *invocation.Invocation, c *cobra.Command, req *adminv1.UpdateReservationRequest,
 ) (*adminv1.UpdateReservationResponse, error) {
 	send := func() (*adminv1.UpdateReservationResponse, error) {
-		return invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.UpdateReservation, req)
+		return inv.APIWithin(c, waitEdit).UpdateReservation(c.Context(), req)
 	}
 	address, _ := config.ParseAddress(strings.TrimSpace(req.GetKey()))
 	mayBeAmbiguous := !address.IsValid() && req.GetSubnet() == "" && !req.GetBothFamilies()

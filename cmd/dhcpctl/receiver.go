@@ -43,8 +43,7 @@ func receiverList(inv *invocation.Invocation) *cobra.Command {
 WAITING is the time of the oldest undelivered event.`,
 		Example: "  dhcpctl receiver list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
-				adminv1.EventServiceClient.ListReceivers, &adminv1.ListReceiversRequest{Stale: inv.Stale})
+			resp, err := inv.API(c).ListReceivers(c.Context(), &adminv1.ListReceiversRequest{Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
@@ -74,8 +73,8 @@ func receiverTest(inv *invocation.Invocation) *cobra.Command {
 code is 1 if the receiver does not accept the event.`,
 		Example: "  dhcpctl receiver test ipam", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewEventServiceClient,
-				adminv1.EventServiceClient.TestReceiver, &adminv1.TestReceiverRequest{Name: args[0]})
+			resp, err := inv.APIWithin(c, invocation.WaitLong).TestReceiver(c.Context(),
+				&adminv1.TestReceiverRequest{Name: args[0]})
 			if err != nil {
 				return err
 			}
@@ -100,8 +99,7 @@ func receiverResume(inv *invocation.Invocation) *cobra.Command {
 that have happened since then, as far back as the nodes' history reaches.`,
 		Example: "  dhcpctl receiver resume ipam", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
-				adminv1.EventServiceClient.ResumeReceiver,
+			resp, err := inv.API(c).ResumeReceiver(c.Context(),
 				&adminv1.ResumeReceiverRequest{Name: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -154,8 +152,7 @@ and no new secret is created. Use - for standard input.`,
 				_, _ = rand.Read(req.Secret) // It never fails.
 				made = secretPrefix + base64.StdEncoding.EncodeToString(req.Secret)
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
-				adminv1.EventServiceClient.PutReceiverKey, req)
+			resp, err := inv.API(c).PutReceiverKey(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -208,8 +205,7 @@ func receiverKeyDelete(inv *invocation.Invocation) *cobra.Command {
 		Long:    "Delete the credentials for a receiver. Webhooks are not sent without a secret.",
 		Example: "  dhcpctl receiver key delete ipam", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewEventServiceClient,
-				adminv1.EventServiceClient.DeleteReceiverKey,
+			resp, err := inv.API(c).DeleteReceiverKey(c.Context(),
 				&adminv1.DeleteReceiverKeyRequest{Name: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -223,7 +219,7 @@ func receiverKeyDelete(inv *invocation.Invocation) *cobra.Command {
 
 // receiverNames lists the names of the event receivers.
 func receiverNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewEventServiceClient,
-		adminv1.EventServiceClient.ListReceivers, &adminv1.ListReceiversRequest{Stale: true})
+	resp, err := inv.APIWithin(c, completionTimeout).ListReceivers(c.Context(),
+		&adminv1.ListReceiversRequest{Stale: true})
 	return humanize.Each(resp.GetReceivers(), (*adminv1.Receiver).GetName), err
 }

@@ -37,8 +37,7 @@ that address.`,
 		Example: "  dhcpctl relay forget 10.70.0.1",
 		Args:    cli.Exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.ForgetRelay,
+			resp, err := inv.API(c).ForgetRelay(c.Context(),
 				&adminv1.ForgetRelayRequest{Address: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -69,8 +68,7 @@ CONFIRMED is the time at which the last new client got an address.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			all := &adminv1.ListRelaysResponse{}
 			for page := (&adminv1.ListRelaysRequest{}); ; {
-				resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-					adminv1.ClusterServiceClient.ListRelays, page)
+				resp, err := inv.API(c).ListRelays(c.Context(), page)
 				if err != nil {
 					return err
 				}
@@ -122,8 +120,7 @@ func markTexts(inv *invocation.Invocation, c *cobra.Command, r *adminv1.Reservat
 				continue
 			}
 			// After an error the value stays hex, and the command itself reports a lasting error.
-			found, _ := invocation.Call(inv, c, adminv1.NewLeaseServiceClient,
-				adminv1.LeaseServiceClient.ListLeases, &adminv1.ListLeasesRequest{Search: v, Stale: true})
+			found, _ := inv.API(c).ListLeases(c.Context(), &adminv1.ListLeasesRequest{Search: v, Stale: true})
 			if slices.ContainsFunc(found.GetLeases(), func(l *adminv1.Lease) bool { return of(l) == v }) {
 				values[i] = marked
 				fmt.Fprintf(inv.Err, "%s is read as %s, because a relay agent sends that text\n", v, marked)

@@ -159,11 +159,10 @@ func allReservations(inv *invocation.Invocation, c *cobra.Command, subnet, searc
 ) (*adminv1.ListReservationsResponse, error) {
 	all := &adminv1.ListReservationsResponse{}
 	for {
-		page, err := invocation.Call(inv, c, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.ListReservations, &adminv1.ListReservationsRequest{
-				PageSize: reservationPage, PageToken: all.GetNextPageToken(), Subnet: subnet,
-				Search: search, Stale: inv.Stale,
-			})
+		page, err := inv.API(c).ListReservations(c.Context(), &adminv1.ListReservationsRequest{
+			PageSize: reservationPage, PageToken: all.GetNextPageToken(), Subnet: subnet,
+			Search: search, Stale: inv.Stale,
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -304,8 +303,7 @@ func addReservation(inv *invocation.Invocation, c *cobra.Command, e *configchang
 	}
 	resp, err := stated(inv, c, old, func(dry bool) (*adminv1.CreateReservationResponse, error) {
 		req.ValidateOnly = dry
-		return invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.CreateReservation, req)
+		return inv.APIWithin(c, waitEdit).CreateReservation(c.Context(), req)
 	})
 	if err != nil {
 		return err
@@ -466,8 +464,7 @@ only if the address is in a pool that the client may use.
 			if inv.DryRun { // Otherwise the deletion checks the revision, because a dry run cannot write a new one.
 				req.ExpectedRevision = e.Expected(c)
 			}
-			resp, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
-				adminv1.ReservationServiceClient.DeleteReservation, req)
+			resp, err := inv.APIWithin(c, waitEdit).DeleteReservation(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -485,8 +482,7 @@ only if the address is in a pool that the client may use.
 					req.ExpectedRevision = &resp.Revision // By now, the key may refer to another reservation.
 				}
 				req.ValidateOnly = false
-				resp, err = invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
-					adminv1.ReservationServiceClient.DeleteReservation, req)
+				resp, err = inv.APIWithin(c, waitEdit).DeleteReservation(c.Context(), req)
 				if err != nil {
 					return err
 				}

@@ -64,16 +64,15 @@ func ofSource(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
 
 // sourceNames lists the names of the sources.
 func sourceNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
-	resp, err := invocation.CallWithin(inv, c, completionTimeout, adminv1.NewSourceServiceClient,
-		adminv1.SourceServiceClient.ListSources, &adminv1.ListSourcesRequest{Stale: true})
+	resp, err := inv.APIWithin(c, completionTimeout).ListSources(c.Context(),
+		&adminv1.ListSourcesRequest{Stale: true})
 	return humanize.Each(resp.GetSources(), (*adminv1.Source).GetName), err
 }
 
 // listSources returns all sources, and the waiting devices of the source with that name.
 func listSources(inv *invocation.Invocation, c *cobra.Command, name string,
 ) (*adminv1.ListSourcesResponse, error) {
-	return invocation.Call(inv, c, adminv1.NewSourceServiceClient, adminv1.SourceServiceClient.ListSources,
-		&adminv1.ListSourcesRequest{Stale: inv.Stale, Name: name})
+	return inv.API(c).ListSources(c.Context(), &adminv1.ListSourcesRequest{Stale: inv.Stale, Name: name})
 }
 
 func sourceList(inv *invocation.Invocation) *cobra.Command {
@@ -145,8 +144,7 @@ func sourceSync(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
 		if len(args) > 1 {
 			req.Accept = args[1]
 		}
-		resp, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSourceServiceClient,
-			adminv1.SourceServiceClient.SyncSource, req)
+		resp, err := inv.APIWithin(c, waitEdit).SyncSource(c.Context(), req)
 		if err != nil {
 			return err
 		}
@@ -212,8 +210,7 @@ func checkSource(inv *invocation.Invocation, c *cobra.Command, name string,
 // sourcePause completes the command that pauses or resumes a source.
 func sourcePause(inv *invocation.Invocation, resume bool, c *cobra.Command) *cobra.Command {
 	c.Args, c.RunE = cli.Exactly("NAME"), func(c *cobra.Command, args []string) error {
-		resp, err := invocation.Call(inv, c, adminv1.NewSourceServiceClient,
-			adminv1.SourceServiceClient.PauseSource,
+		resp, err := inv.API(c).PauseSource(c.Context(),
 			&adminv1.PauseSourceRequest{Name: args[0], Resume: resume, ValidateOnly: inv.DryRun})
 		if err != nil {
 			return err
@@ -270,8 +267,7 @@ func sourceKeyDelete(inv *invocation.Invocation) *cobra.Command {
 func putSourceKey(inv *invocation.Invocation, c *cobra.Command, req *adminv1.PutSourceKeyRequest, done string,
 ) error {
 	req.ValidateOnly = inv.DryRun
-	resp, err := invocation.Call(inv, c, adminv1.NewSourceServiceClient,
-		adminv1.SourceServiceClient.PutSourceKey, req)
+	resp, err := inv.API(c).PutSourceKey(c.Context(), req)
 	if err != nil {
 		return err
 	}

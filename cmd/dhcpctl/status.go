@@ -49,8 +49,7 @@ The exit code is 0 whatever the verdict is; monitoring systems use dhcpctl check
 
 // fullStatus fetches the status with the problems of the whole cluster.
 func fullStatus(inv *invocation.Invocation, c *cobra.Command) (*adminv1.GetStatusResponse, error) {
-	return invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
-		&adminv1.GetStatusRequest{AllNodes: true})
+	return inv.API(c).GetStatus(c.Context(), &adminv1.GetStatusRequest{AllNodes: true})
 }
 
 // judgedStatus is like fullStatus, but fails if the status has no verdict, which would otherwise read as OK.
@@ -118,8 +117,7 @@ func addAddressLoss(p *output.Pairs, st *adminv1.GetStatusResponse) {
 // describeDevices returns the numbers of dhcpctl device list. The status only counts leases, of which a
 // device may have several, so they appear only if the list is not available.
 func describeDevices(inv *invocation.Invocation, c *cobra.Command, d *adminv1.DeviceCounts) string {
-	list, err := invocation.Call(inv, c, adminv1.NewDeviceServiceClient, adminv1.DeviceServiceClient.ListDevices,
-		&adminv1.ListDevicesRequest{PageSize: 1})
+	list, err := inv.API(c).ListDevices(c.Context(), &adminv1.ListDevicesRequest{PageSize: 1})
 	if err != nil {
 		return fmt.Sprintf("%s leases; %s waiting for an address",
 			humanize.Count(int(d.GetWithIpv4()+d.GetWithIpv6())), humanize.Count(int(d.GetWaiting())))

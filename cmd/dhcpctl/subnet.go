@@ -78,8 +78,7 @@ func subnetPages(inv *invocation.Invocation, c *cobra.Command, req *adminv1.List
 	all := &adminv1.ListSubnetsResponse{}
 	err := invocation.Pages(func(token string) (string, error) {
 		req.PageSize, req.PageToken = subnetPage, token
-		page, err := invocation.Call(inv, c, adminv1.NewSubnetServiceClient,
-			adminv1.SubnetServiceClient.ListSubnets, req)
+		page, err := inv.API(c).ListSubnets(c.Context(), req)
 		all.Subnets, all.Revision = append(all.Subnets, page.GetSubnets()...), page.GetRevision()
 		return page.GetNextPageToken(), err
 	})
@@ -414,8 +413,7 @@ get an address.`,
 			for _, o := range options.GetOptions() {
 				req.Options[o.GetName()] = o.GetValue()
 			}
-			draft, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSubnetServiceClient,
-				adminv1.SubnetServiceClient.DraftSubnet, req)
+			draft, err := inv.APIWithin(c, waitEdit).DraftSubnet(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -453,8 +451,8 @@ belong to a reservation source. config rollback does not restore them.`,
 		Example: "  dhcpctl subnet delete 10.68.0.0/24 --dry-run",
 		Args:    cli.Exactly("SUBNET"),
 		RunE: func(c *cobra.Command, args []string) error {
-			draft, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewSubnetServiceClient,
-				adminv1.SubnetServiceClient.DraftSubnet, &adminv1.DraftSubnetRequest{Prefix: args[0], Delete: true})
+			draft, err := inv.APIWithin(c, waitEdit).DraftSubnet(c.Context(),
+				&adminv1.DraftSubnetRequest{Prefix: args[0], Delete: true})
 			if err != nil {
 				return err
 			}
@@ -503,8 +501,8 @@ func deleteWithRecords(inv *invocation.Invocation, c *cobra.Command, e *configch
 			if err := sendDeletions(inv, c, changes, true); err != nil {
 				return nil, fmt.Errorf("nothing was deleted: %w", err)
 			}
-			resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
-				adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
+			resp, err := inv.APIWithin(c, configchange.Timeout(source)).ApplyConfig(c.Context(),
+				&adminv1.ApplyConfigRequest{
 					Source: source, Name: name, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
 					Overwrite: true, // Replace has already asked for confirmation.
 				})
@@ -544,8 +542,7 @@ func sendDeletions(inv *invocation.Invocation, c *cobra.Command, deletions []*ad
 	dry bool,
 ) error {
 	for some := range slices.Chunk(deletions, reservationPage) {
-		resp, err := invocation.CallWithin(inv, c, waitEdit, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.ChangeReservations,
+		resp, err := inv.APIWithin(c, waitEdit).ChangeReservations(c.Context(),
 			&adminv1.ChangeReservationsRequest{Changes: some, ValidateOnly: dry})
 		if err != nil {
 			return err

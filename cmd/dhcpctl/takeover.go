@@ -82,8 +82,7 @@ node can no longer take over automatically.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			takeOver := func(validateOnly bool) (*adminv1.TakeOverResponse, error) {
 				request.ValidateOnly = validateOnly
-				return invocation.CallWithin(inv, c, membership.TakeOverWaitMax+invocation.WaitLong,
-					adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.TakeOver, request)
+				return inv.APIWithin(c, membership.TakeOverWaitMax+invocation.WaitLong).TakeOver(c.Context(), request)
 			}
 			resp, err := takeOver(true)
 			if err != nil {
@@ -165,8 +164,7 @@ func reportTakeOver(inv *invocation.Invocation, c *cobra.Command, r *adminv1.Tak
 	const served = "all devices are served, and each IPv4 address is pinged before a new device gets it"
 	report := func() error { return inv.Report(r, "%s", takeOverResult(r)) }
 	openPools := func() error {
-		_, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.EndRecovery,
-			&adminv1.EndRecoveryRequest{Probe: true})
+		_, err := inv.API(c).EndRecovery(c.Context(), &adminv1.EndRecoveryRequest{Probe: true})
 		if err == nil {
 			r.Recovery = served
 		}
@@ -209,8 +207,8 @@ destroyed.`,
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			forget := func(validateOnly bool) (*adminv1.ForgetOldNodesResponse, error) {
-				return invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-					adminv1.ClusterServiceClient.ForgetOldNodes, &adminv1.ForgetOldNodesRequest{ValidateOnly: validateOnly})
+				return inv.API(c).ForgetOldNodes(c.Context(),
+					&adminv1.ForgetOldNodesRequest{ValidateOnly: validateOnly})
 			}
 			resp, err := forget(true)
 			if err != nil {

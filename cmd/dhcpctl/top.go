@@ -119,13 +119,11 @@ func watchTop(inv *invocation.Invocation, c *cobra.Command, every time.Duration,
 // unknown.
 func renderTop(inv *invocation.Invocation, c *cobra.Command, last *traffic, rows int,
 ) (string, *traffic, error) {
-	status, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{})
+	status, err := inv.Status(c)
 	if err != nil {
 		return "", nil, err
 	}
-	heard, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.GetTraffic, &adminv1.GetTrafficRequest{})
+	heard, err := inv.API(c).GetTraffic(c.Context(), &adminv1.GetTrafficRequest{})
 	if err != nil {
 		return "", nil, err
 	}

@@ -71,8 +71,7 @@ is already at that level, so scripts can repeat it.`,
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			finalize := func(level uint32, validateOnly bool) (*adminv1.FinalizeUpgradeResponse, error) {
-				return invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-					adminv1.ClusterServiceClient.FinalizeUpgrade,
+				return inv.API(c).FinalizeUpgrade(c.Context(),
 					&adminv1.FinalizeUpgradeRequest{Level: level, ValidateOnly: validateOnly})
 			}
 			resp, err := finalize(level, true)
@@ -247,8 +246,7 @@ func findObstacles(inv *invocation.Invocation, c *cobra.Command, s *steadiness,
 		return nil, nil, err
 	}
 	out := s.obstaclesIn(st)
-	same, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
+	same, err := inv.API(c).CompareNodes(c.Context(), &adminv1.CompareNodesRequest{})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -586,8 +584,7 @@ func (r *rollout) stillBoots(name string, lacked []*adminv1.Alarm) error {
 
 // listPrograms returns the installed programs of all nodes.
 func listPrograms(inv *invocation.Invocation, c *cobra.Command) ([]*adminv1.Program, error) {
-	resp, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.ListPrograms, &adminv1.ListProgramsRequest{})
+	resp, err := inv.API(c).ListPrograms(c.Context(), &adminv1.ListProgramsRequest{})
 	return resp.GetPrograms(), err
 }
 
@@ -602,8 +599,7 @@ func warnOfOutage(inv *invocation.Invocation, st *adminv1.GetStatusResponse, nam
 
 func restartNode(inv *invocation.Invocation, c *cobra.Command, node string, validateOnly bool,
 ) (*adminv1.RestartNodeResponse, error) {
-	return invocation.CallWithin(inv, c, invocation.WaitLong, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.RestartNode,
+	return inv.APIWithin(c, invocation.WaitLong).RestartNode(c.Context(),
 		&adminv1.RestartNodeRequest{Node: node, ValidateOnly: validateOnly})
 }
 

@@ -63,8 +63,7 @@ func userList(inv *invocation.Invocation) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			all := &adminv1.ListAccountsResponse{}
 			err := invocation.Pages(func(token string) (string, error) {
-				page, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-					adminv1.AccessServiceClient.ListAccounts,
+				page, err := inv.API(c).ListAccounts(c.Context(),
 					&adminv1.ListAccountsRequest{PageSize: reservationPage, PageToken: token})
 				all.Accounts = append(all.Accounts, page.GetAccounts()...)
 				return page.GetNextPageToken(), err
@@ -117,11 +116,10 @@ programs.
 					return err
 				}
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.CreateAccount, &adminv1.CreateAccountRequest{
-					Account:  &adminv1.Account{Name: args[0], Role: r, Subnets: subnets},
-					Password: password, ValidateOnly: inv.DryRun,
-				})
+			resp, err := inv.API(c).CreateAccount(c.Context(), &adminv1.CreateAccountRequest{
+				Account:  &adminv1.Account{Name: args[0], Role: r, Subnets: subnets},
+				Password: password, ValidateOnly: inv.DryRun,
+			})
 			if err != nil {
 				return err
 			}
@@ -172,8 +170,7 @@ the account stays restricted to the old range of addresses.`,
 					c.CommandPath())
 			}
 			a.Name = args[0]
-			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.UpdateAccount,
+			resp, err := inv.API(c).UpdateAccount(c.Context(),
 				&adminv1.UpdateAccountRequest{Account: &a, UpdateMask: mask, ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -201,8 +198,7 @@ certificate that port67d init creates. Disable that account instead.`,
 		Args:    cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.DeleteAccountRequest{Name: args[0], ValidateOnly: true}
-			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.DeleteAccount, req)
+			resp, err := inv.API(c).DeleteAccount(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -212,8 +208,7 @@ certificate that port67d init creates. Disable that account instead.`,
 			}
 			if !inv.DryRun {
 				req.ValidateOnly = false
-				resp, err = invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-					adminv1.AccessServiceClient.DeleteAccount, req)
+				resp, err = inv.API(c).DeleteAccount(c.Context(), req)
 				if err != nil {
 					return err
 				}
@@ -237,8 +232,7 @@ valid. dhcpctl asks for the password, or reads it from a file.`,
 			if err != nil {
 				return err
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.SetPassword,
+			resp, err := inv.API(c).SetPassword(c.Context(),
 				&adminv1.SetPasswordRequest{Name: args[0], Password: password, ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
@@ -321,11 +315,10 @@ Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 			}
 			resp := &adminv1.CreateAPITokenResponse{}
 			ask := func() (err error) {
-				resp, err = invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-					adminv1.AccessServiceClient.CreateAPIToken, &adminv1.CreateAPITokenRequest{
-						Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
-						CertificateRequest: csr,
-					})
+				resp, err = inv.API(c).CreateAPIToken(c.Context(), &adminv1.CreateAPITokenRequest{
+					Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
+					CertificateRequest: csr,
+				})
 				return err
 			}
 			if err := cli.CheckNew(out+".crt", out+".key"); err != nil {
@@ -424,8 +417,7 @@ shows "disabled". The list of all users ends with the unused join tokens.`,
 			all := &adminv1.ListAPITokensResponse{}
 			err := invocation.Pages(func(token string) (string, error) {
 				req.PageToken = token
-				page, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-					adminv1.AccessServiceClient.ListAPITokens, req)
+				page, err := inv.API(c).ListAPITokens(c.Context(), req)
 				all.ApiTokens = append(all.ApiTokens, page.GetApiTokens()...)
 				return page.GetNextPageToken(), err
 			})
@@ -472,10 +464,9 @@ anybody who has the token can act as this user until the token expires or is rev
 			if err != nil {
 				return err
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.CreateAPIToken, &adminv1.CreateAPITokenRequest{
-					Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
-				})
+			resp, err := inv.API(c).CreateAPIToken(c.Context(), &adminv1.CreateAPITokenRequest{
+				Account: args[0], Name: use, Role: r, ValidFor: durationpb.New(valid), ValidateOnly: inv.DryRun,
+			})
 			if err != nil {
 				return err
 			}
@@ -499,8 +490,7 @@ func tokenRevoke(inv *invocation.Invocation) *cobra.Command {
 shows the IDs.`,
 		Example: "  dhcpctl user token revoke 3f9a2c", Args: cli.Exactly("ID"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewAccessServiceClient,
-				adminv1.AccessServiceClient.RevokeAPIToken,
+			resp, err := inv.API(c).RevokeAPIToken(c.Context(),
 				&adminv1.RevokeAPITokenRequest{Id: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err

@@ -46,11 +46,7 @@ continues with another node instead, and shows more kinds of events.`,
 			}
 			ctx, stop := untilStopped(c)
 			defer stop()
-			client, err := leaseClient(inv, c)
-			if err != nil {
-				return err
-			}
-			stream, err := client.WatchLeases(ctx, req)
+			stream, err := inv.API(c).WatchLeases(ctx, req)
 			if err == nil {
 				err = watchLeases(inv, stream, count)
 			}
@@ -75,11 +71,7 @@ continues with another node instead, and shows more kinds of events.`,
 
 // untilStopped returns the context for a command that runs until Ctrl-C or SIGTERM.
 func untilStopped(c *cobra.Command) (context.Context, context.CancelFunc) {
-	ctx := c.Context()
-	if ctx == nil {
-		ctx = context.Background()
-	}
-	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	return signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 }
 
 // watchLeases prints changes from the stream. It stops after the given number of changes; 0 means no limit.
@@ -165,11 +157,7 @@ shuts down, and normally gets the same address at its next start.`,
 			}
 			ctx, stop := untilStopped(c)
 			defer stop()
-			client, err := leaseClient(inv, c)
-			if err != nil {
-				return err
-			}
-			stream, err := client.RenewLeases(ctx, req)
+			stream, err := inv.API(c).RenewLeases(ctx, req)
 			if err != nil {
 				return err
 			}

@@ -34,8 +34,7 @@ func zoneList(inv *invocation.Invocation) *cobra.Command {
 		Long:    "List the zones into which names are written, and any problem that prevents updates.",
 		Example: "  dhcpctl zone list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
-				&adminv1.ListZonesRequest{Stale: inv.Stale})
+			resp, err := inv.API(c).ListZones(c.Context(), &adminv1.ListZonesRequest{Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
@@ -60,8 +59,7 @@ configured key. The zone is not changed. The exit code is 1 if any server does n
 accept them.`,
 		Example: "  dhcpctl zone check example.org", Args: cli.Exactly("ZONE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.CheckZone,
-				&adminv1.CheckZoneRequest{Zone: args[0]})
+			resp, err := inv.API(c).CheckZone(c.Context(), &adminv1.CheckZoneRequest{Zone: args[0]})
 			if err != nil {
 				return err
 			}
@@ -88,8 +86,7 @@ func zoneKeyList(inv *invocation.Invocation) *cobra.Command {
 		Long:    "List the keys for DNS servers, and the zones that use each key. Secrets are not shown.",
 		Example: "  dhcpctl zone key list", Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZoneKeys,
-				&adminv1.ListZoneKeysRequest{Stale: inv.Stale})
+			resp, err := inv.API(c).ListZoneKeys(c.Context(), &adminv1.ListZoneKeysRequest{Stale: inv.Stale})
 			if err != nil {
 				return err
 			}
@@ -136,8 +133,7 @@ controller.`,
 			if err != nil {
 				return err
 			}
-			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient,
-				adminv1.NameServiceClient.PutZoneKey, req)
+			resp, err := inv.API(c).PutZoneKey(c.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -211,8 +207,7 @@ func zoneKeyDelete(inv *invocation.Invocation) *cobra.Command {
 		Long:    "Delete a key that no zone of the configuration uses.",
 		Example: "  dhcpctl zone key delete port67", Args: cli.Exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewNameServiceClient,
-				adminv1.NameServiceClient.DeleteZoneKey,
+			resp, err := inv.API(c).DeleteZoneKey(c.Context(),
 				&adminv1.DeleteZoneKeyRequest{Name: args[0], ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err

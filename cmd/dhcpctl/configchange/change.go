@@ -18,8 +18,8 @@ import (
 
 // Revision fetches a revision with its text. Revision 0 means the active revision.
 func Revision(inv *invocation.Invocation, c *cobra.Command, revision uint64) (*adminv1.Revision, error) {
-	resp, err := invocation.Call(inv, c, adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.GetConfig, &adminv1.GetConfigRequest{Revision: revision, Stale: inv.Stale})
+	resp, err := inv.API(c).GetConfig(c.Context(),
+		&adminv1.GetConfigRequest{Revision: revision, Stale: inv.Stale})
 	return resp.GetRevision(), err
 }
 
@@ -34,8 +34,7 @@ func Timeout(source string) time.Duration {
 func Diff(inv *invocation.Invocation, c *cobra.Command, req *adminv1.DiffConfigRequest,
 ) (*adminv1.DiffConfigResponse, error) {
 	req.Stale = inv.Stale
-	return invocation.CallWithin(inv, c, Timeout(req.GetSource()), adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.DiffConfig, req)
+	return inv.APIWithin(c, Timeout(req.GetSource())).DiffConfig(c.Context(), req)
 }
 
 // confirmDiff shows a diff, and asks for confirmation if it may strand leases, or undoes changes by others.
@@ -81,12 +80,11 @@ func Apply(inv *invocation.Invocation, c *cobra.Command, e *Flags, name, source 
 func ApplyAs(inv *invocation.Invocation, c *cobra.Command, e *Flags, name, source, result string) error {
 	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.Expected(c)}
 	return Replace(inv, c, e, diff, func(expected *uint64, dry bool) (Response, error) {
-		return invocation.CallWithin(inv, c, Timeout(source), adminv1.NewConfigServiceClient,
-			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
-				Source: source, Name: name, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
-				Interactive: inv.Interactive,
-				Overwrite:   true, // Replace has already asked for confirmation.
-			})
+		return inv.APIWithin(c, Timeout(source)).ApplyConfig(c.Context(), &adminv1.ApplyConfigRequest{
+			Source: source, Name: name, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
+			Interactive: inv.Interactive,
+			Overwrite:   true, // Replace has already asked for confirmation.
+		})
 	}, result)
 }
 
@@ -95,11 +93,10 @@ func Rollback(inv *invocation.Invocation, c *cobra.Command, e *Flags, revision u
 ) error {
 	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, RollbackRevision: revision}
 	return Replace(inv, c, e, diff, func(expected *uint64, dry bool) (Response, error) {
-		return invocation.CallWithin(inv, c, Timeout(source), adminv1.NewConfigServiceClient,
-			adminv1.ConfigServiceClient.RollbackConfig, &adminv1.RollbackConfigRequest{
-				Revision: revision, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
-				Overwrite: true, // Replace has already asked for confirmation.
-			})
+		return inv.APIWithin(c, Timeout(source)).RollbackConfig(c.Context(), &adminv1.RollbackConfigRequest{
+			Revision: revision, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
+			Overwrite: true, // Replace has already asked for confirmation.
+		})
 	}, name+" is active again")
 }
 

@@ -65,33 +65,9 @@ func (inv *Invocation) SwitchTo(l *Link) error {
 	return nil
 }
 
-// Call invokes an API method on a node, and connects first if necessary. The timeout is --timeout, or
-// WaitDefault if the flag is not set.
-func Call[C, Q, S any](inv *Invocation, c *cobra.Command, service func(grpc.ClientConnInterface) C,
-	method func(C, context.Context, Q, ...grpc.CallOption) (S, error), req Q,
-) (S, error) {
-	return CallWithin(inv, c, WaitDefault, service, method, req)
-}
-
-// CallWithin is like Call, with def as the timeout if --timeout is not set.
-func CallWithin[C, Q, S any](inv *Invocation, c *cobra.Command, def time.Duration,
-	service func(grpc.ClientConnInterface) C,
-	method func(C, context.Context, Q, ...grpc.CallOption) (S, error), req Q,
-) (S, error) {
-	conn, err := inv.Dial(c)
-	if err != nil {
-		var none S
-		return none, err
-	}
-	ctx, cancel := inv.Deadline(c, def)
-	defer cancel()
-	return method(service(conn), ctx, req)
-}
-
 // Status fetches the cluster status as the connected node sees it.
 func (inv *Invocation) Status(c *cobra.Command) (*adminv1.GetStatusResponse, error) {
-	return Call(inv, c, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
-		&adminv1.GetStatusRequest{})
+	return inv.API(c).GetStatus(c.Context(), &adminv1.GetStatusRequest{})
 }
 
 // Pages fetches all pages of a list. It passes the token of each page to the next call of ask.
@@ -107,14 +83,15 @@ func Pages(ask func(token string) (next string, err error)) error {
 
 // Deadline returns the context of one call. Its timeout is --timeout, or def if the flag is not set.
 func (inv *Invocation) Deadline(c *cobra.Command, def time.Duration) (context.Context, context.CancelFunc) {
-	ctx := c.Context()
-	if ctx == nil {
-		ctx = context.Background()
-	}
+	return context.WithTimeout(c.Context(), inv.timeoutOr(def))
+}
+
+// timeoutOr returns --timeout, or def if the flag is not set.
+func (inv *Invocation) timeoutOr(def time.Duration) time.Duration {
 	if inv.Timeout > 0 {
-		def = inv.Timeout
+		return inv.Timeout
 	}
-	return context.WithTimeout(ctx, def)
+	return def
 }
 
 // oneNode is the annotation of a command that is about the node to which dhcpctl is connected.

@@ -12,8 +12,7 @@ import (
 
 // Subnet fetches the configured subnet with that prefix or name.
 func (inv *Invocation) Subnet(c *cobra.Command, text string) (*adminv1.GetSubnetResponse, error) {
-	return Call(inv, c, adminv1.NewSubnetServiceClient, adminv1.SubnetServiceClient.GetSubnet,
-		&adminv1.GetSubnetRequest{Prefix: text, Stale: inv.Stale})
+	return inv.API(c).GetSubnet(c.Context(), &adminv1.GetSubnetRequest{Prefix: text, Stale: inv.Stale})
 }
 
 // SubnetPrefix reads a value of --subnet: any prefix, or the name of a configured subnet. Only a name needs

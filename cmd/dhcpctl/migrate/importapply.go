@@ -60,8 +60,8 @@ func importEarlyLeases(inv *invocation.Invocation, c *cobra.Command, k *importJo
 	if err != nil {
 		return 0, err
 	}
-	resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
+	resp, err := inv.APIWithin(c, configchange.Timeout(source)).ApplyConfig(c.Context(),
+		&adminv1.ApplyConfigRequest{
 			Source:           source,
 			Name:             k.revisionName(),
 			Comment:          "the new subnets are closed until their leases are imported",

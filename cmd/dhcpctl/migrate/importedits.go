@@ -140,8 +140,8 @@ func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, k *importJob,
 // revisionLike fetches a revision whose text is about as long as source.
 func revisionLike(inv *invocation.Invocation, c *cobra.Command, revision uint64, source string,
 ) (*adminv1.Revision, error) {
-	resp, err := invocation.CallWithin(inv, c, configchange.Timeout(source), adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.GetConfig, &adminv1.GetConfigRequest{Revision: revision})
+	resp, err := inv.APIWithin(c, configchange.Timeout(source)).GetConfig(c.Context(),
+		&adminv1.GetConfigRequest{Revision: revision})
 	return resp.GetRevision(), err
 }
 

@@ -428,8 +428,7 @@ func reportLostHosts(inv *invocation.Invocation, c *cobra.Command, k *importJob)
 	reserved := make(map[string]bool)
 	req := &adminv1.ListReservationsRequest{PageSize: reservationPage}
 	for more := len(hosts) > 0; more; more = req.PageToken != "" {
-		page, err := invocation.Call(inv, c, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.ListReservations, req)
+		page, err := inv.API(c).ListReservations(c.Context(), req)
 		if err != nil {
 			return err
 		}

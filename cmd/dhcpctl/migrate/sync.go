@@ -218,8 +218,8 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *sync
 		return nil
 	}
 	if r.differs {
-		resp, err := invocation.CallWithin(inv, c, configchange.Timeout(j.source), adminv1.NewConfigServiceClient,
-			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
+		resp, err := inv.APIWithin(c, configchange.Timeout(j.source)).ApplyConfig(c.Context(),
+			&adminv1.ApplyConfigRequest{
 				Source:           j.source,
 				Name:             j.name(),
 				Comment:          j.revisionComment(),
@@ -261,8 +261,7 @@ func baseOfSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, histor
 
 // listRevisions returns the stored revisions, newest first.
 func listRevisions(inv *invocation.Invocation, c *cobra.Command) ([]*adminv1.Revision, error) {
-	resp, err := invocation.Call(inv, c, adminv1.NewConfigServiceClient,
-		adminv1.ConfigServiceClient.ListRevisions, &adminv1.ListRevisionsRequest{})
+	resp, err := inv.API(c).ListRevisions(c.Context(), &adminv1.ListRevisionsRequest{})
 	return resp.GetRevisions(), err
 }
 
@@ -391,8 +390,8 @@ func awaitServed(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *sy
 func awaitFreed(inv *invocation.Invocation, c *cobra.Command, a netip.Addr, deadline time.Time,
 ) ([]*adminv1.Reservation, error) {
 	for {
-		resp, err := invocation.Call(inv, c, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.ListReservations, &adminv1.ListReservationsRequest{Address: a.String()})
+		resp, err := inv.API(c).ListReservations(c.Context(),
+			&adminv1.ListReservationsRequest{Address: a.String()})
 		blocked := slices.DeleteFunc(resp.GetReservations(), func(r *adminv1.Reservation) bool {
 			return r.GetBlocked() == nil
 		})
@@ -409,8 +408,7 @@ func awaitFreed(inv *invocation.Invocation, c *cobra.Command, a netip.Addr, dead
 
 // nodesBehind returns the healthy nodes that have not applied all entries that the answering node has.
 func nodesBehind(inv *invocation.Invocation, c *cobra.Command) (names []string, err error) {
-	compared, err := invocation.Call(inv, c, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
+	compared, err := inv.API(c).CompareNodes(c.Context(), &adminv1.CompareNodesRequest{})
 	if err != nil || len(compared.GetDifferences()) == 0 {
 		return nil, err
 	}

@@ -97,8 +97,7 @@ func publicReason(message string) string {
 
 // sendResult sends the report about a run that has ended with runErr. A failure causes at most a warning.
 func sendResult(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ReportSyncRequest, runErr error) {
-	_, err := invocation.CallWithin(inv, c, sendWait, adminv1.NewSourceServiceClient,
-		adminv1.SourceServiceClient.ReportSync, req)
+	_, err := inv.APIWithin(c, sendWait).ReportSync(c.Context(), req)
 	switch status.Code(err) {
 	case codes.OK, codes.Unimplemented, codes.FailedPrecondition: // The last two precede the end of an upgrade.
 	case status.Code(runErr): // The run has printed the cause.
@@ -118,8 +117,7 @@ reports again.`,
 		Example: "  dhcpctl sync forget",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := invocation.Call(inv, c, adminv1.NewSourceServiceClient,
-				adminv1.SourceServiceClient.ForgetSync, &adminv1.ForgetSyncRequest{ValidateOnly: inv.DryRun})
+			resp, err := inv.API(c).ForgetSync(c.Context(), &adminv1.ForgetSyncRequest{ValidateOnly: inv.DryRun})
 			if err != nil {
 				return err
 			}
