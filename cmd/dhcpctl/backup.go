@@ -156,7 +156,7 @@ func backupCreate(inv *invocation.Invocation) *cobra.Command {
 }
 
 // acceptChanges reads --changes as --incremental, because backup schedule has written that flag into its
-// units up to release 1.1.0.
+// units up to release 1.1.0. No upgrade rewrites these units.
 func acceptChanges(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	if name == "changes" {
 		return "incremental"

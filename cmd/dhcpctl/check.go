@@ -191,8 +191,8 @@ func checkedSubnets(inv *invocation.Invocation, c *cobra.Command, subnet string)
 	one, err := inv.API(c).GetSubnet(c.Context(), &adminv1.GetSubnetRequest{Prefix: subnet, Stale: true})
 	if s := status.Convert(err); s.Code() == codes.NotFound {
 		err = cli.Usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
-	} else if s.Code() == codes.InvalidArgument {
-		err = cli.Usagef(c, "--subnet: %s", strings.TrimPrefix(s.Message(), "prefix: "))
+	} else if refused := invocation.Violations(s); len(refused) > 0 {
+		err = cli.Usagef(c, "--subnet: %s", refused[0].GetDescription())
 	}
 	return []*adminv1.Subnet{one.GetSubnet()}, err
 }

@@ -65,12 +65,6 @@ must have the same digest.`,
 	}
 }
 
-// hasLevel reports whether the cluster is known to have reached a feature level.
-func hasLevel(inv *invocation.Invocation, c *cobra.Command, level uint32) bool {
-	st, err := inv.Status(c)
-	return err == nil && st.GetLevel() >= level
-}
-
 // statusForPeople prints the cluster status in human-readable form.
 func statusForPeople(inv *invocation.Invocation, st *adminv1.GetStatusResponse, wide bool) error {
 	leader := "none known"

@@ -11,7 +11,6 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
-	"port67/internal/feature"
 	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp/classify"
@@ -299,10 +298,8 @@ A rollback does not change or restore reservations outside the configuration fil
 			if err != nil {
 				return err
 			}
-			if hasLevel(inv, c, feature.Records) {
-				fmt.Fprintln(inv.Err, "note: a rollback does not change or restore reservations outside the "+
-					"configuration file; dhcpctl reservation list shows all reservations")
-			}
+			fmt.Fprintln(inv.Err, "note: a rollback does not change or restore reservations outside the "+
+				"configuration file; dhcpctl reservation list shows all reservations")
 			return configchange.Rollback(inv, c, &e, revision, "revision "+args[0], old.GetSource())
 		},
 	}

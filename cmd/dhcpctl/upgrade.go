@@ -16,7 +16,6 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
-	"port67/internal/feature"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
@@ -37,10 +36,7 @@ func clusterUpgradeStatus(inv *invocation.Invocation) *cobra.Command {
 		Short: "Show the versions of the nodes, and the feature level",
 		Long: `Show the version of each node, the feature level of the cluster, and whether finalize
 can raise the level. The cluster uses only features that all its nodes support. The
-command works without a quorum. -o wide adds the release that is installed on each node.
-
-Builds of 0.2.0 to 0.4.0 may report their version as devel. You can identify such a
-release by its feature level.`,
+command works without a quorum. -o wide adds the release that is installed on each node.`,
 		Example: "  dhcpctl cluster upgrade status\n  dhcpctl cluster upgrade status -o json | jq .level_outlook",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -80,11 +76,6 @@ is already at that level, so scripts can repeat it.`,
 			}
 			if resp.GetLevel() == resp.GetPreviousLevel() {
 				return inv.Report(resp, "feature level is already %d", resp.GetLevel())
-			}
-			if resp.GetPreviousLevel() < feature.Records && resp.GetLevel() >= feature.Records {
-				fmt.Fprintln(inv.Err, "note: after this step, reservations that you add with commands, the console or "+
-					"the API are stored outside the configuration file. config show does not list these reservations, "+
-					"and config rollback does not restore them. For an inventory, use dhcpctl reservation list.")
 			}
 			warn(inv, resp.GetWarnings())
 			err = inv.Confirm(c, "Raise the feature level from %d to %d? This cannot be undone.",

@@ -75,13 +75,9 @@ func withoutPrefix(s *status.Status, err error) *status.Status {
 // the status is that of a lostAnswerError.
 func (inv *Invocation) explainStatus(s *status.Status, answerLost bool) int {
 	reason := ""
-	var violations []*errdetails.BadRequest_FieldViolation
 	for _, d := range s.Details() {
-		switch d := d.(type) {
-		case *errdetails.ErrorInfo:
-			reason = d.GetReason()
-		case *errdetails.BadRequest:
-			violations = append(violations, d.GetFieldViolations()...)
+		if info, ok := d.(*errdetails.ErrorInfo); ok {
+			reason = info.GetReason()
 		}
 	}
 	switch {
@@ -106,6 +102,7 @@ func (inv *Invocation) explainStatus(s *status.Status, answerLost bool) int {
 		fmt.Fprintf(inv.Err, "dhcpctl: %s\n", inv.Link.unreachable(s))
 		return ExitUnreachable
 	}
+	violations := Violations(s)
 	for i, v := range violations {
 		if !strings.HasSuffix(s.Message(), v.GetDescription()) {
 			fmt.Fprintln(inv.Err, withFlags(v.GetDescription(), violations[i:i+1], inv.command))
@@ -117,6 +114,16 @@ func (inv *Invocation) explainStatus(s *status.Status, answerLost bool) int {
 			"the dhcpctl of that release.")
 	}
 	return ExitRefused
+}
+
+// Violations returns the fields of a request that a node has refused, each with the reason.
+func Violations(s *status.Status) (violations []*errdetails.BadRequest_FieldViolation) {
+	for _, d := range s.Details() {
+		if bad, ok := d.(*errdetails.BadRequest); ok {
+			violations = append(violations, bad.GetFieldViolations()...)
+		}
+	}
+	return violations
 }
 
 // showWayBack explains how to recover from a lost quorum. It prints nothing during a mere leader election.

@@ -19,8 +19,8 @@
 //
 // # Sync
 //
-// "dhcpctl sync" runs on the provisioning host, so the nodes need no OMAPI, and accept its files at every
-// feature level. The decoder reads the site file on top of the converted configuration. So the merge knows
+// "dhcpctl sync" runs on the provisioning host, so the nodes need no OMAPI, and accept its files during an
+// upgrade, too. The decoder reads the site file on top of the converted configuration. So the merge knows
 // every key and every spelling of an option, and each problem has its line in the site file. The merge
 // compares subnets by prefix, shared networks by name, and options by code. A subnet that is only in the site
 // file is added, even if its prefix is merely mistyped.

@@ -172,11 +172,9 @@ func (k *importJob) readConfig(inv *invocation.Invocation, c *cobra.Command) err
 		return err
 	}
 	if k.apply {
-		level, err := k.clusterLevel(inv, c)
-		if err != nil {
+		if err := k.fitLevel(inv, c, importer.Omitted); err != nil {
 			return err
 		}
-		k.fitSiteOptions(level, importer.Omitted)
 	}
 	return k.write()
 }

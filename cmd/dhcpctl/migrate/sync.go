@@ -59,8 +59,8 @@ the provisioning system has yet to discover it. For dnsmasq, leave the field of 
 hardware address empty: dhcp-host=,n4,10.67.2.4.
 
 Each run, except a dry run, reports its result to the cluster for the alarm sync_stale.
-Reporting needs a finalized upgrade, and an account with the role editor that is not
-restricted to subnets. Without a quorum, the command exits with 3.
+Reporting needs an account with the role editor that is not restricted to subnets.
+Without a quorum, the command exits with 3.
 
 docs/operations/provisioning.md has the steps for each system.`,
 		syncISC(inv), syncKea(inv), syncDnsmasq(inv), syncForget(inv))

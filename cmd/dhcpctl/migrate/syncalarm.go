@@ -99,7 +99,7 @@ func publicReason(message string) string {
 func sendResult(inv *invocation.Invocation, c *cobra.Command, req *adminv1.ReportSyncRequest, runErr error) {
 	_, err := inv.APIWithin(c, sendWait).ReportSync(c.Context(), req)
 	switch status.Code(err) {
-	case codes.OK, codes.Unimplemented, codes.FailedPrecondition: // The last two precede the end of an upgrade.
+	case codes.OK, codes.FailedPrecondition: // The feature level may be too low to store a result.
 	case status.Code(runErr): // The run has printed the cause.
 	default:
 		fmt.Fprintf(inv.Err, "warning: the cluster has not received the result of this run: %s\n",

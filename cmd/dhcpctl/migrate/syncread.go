@@ -113,11 +113,9 @@ func (j *syncJob) readFiles(inv *invocation.Invocation, c *cobra.Command) error 
 	if err := j.convert(); err != nil {
 		return withRemedy(err, "let the provisioning system write the file, or correct its name or its permissions")
 	}
-	level, err := j.clusterLevel(inv, c)
-	if err != nil {
+	if err := j.fitLevel(inv, c, importer.Changed); err != nil {
 		return err
 	}
-	j.fitLevel(level)
 	return j.addSite(inv, site)
 }
 
