@@ -37,8 +37,7 @@ func backupNoun(inv *invocation.Invocation) *cobra.Command {
 		`Create, verify and restore backups. A full backup is one file with the whole state of
 the cluster at one moment: leases, configuration and its history, accounts, and keys.
 Every backup is encrypted with age, and signed by the cluster's certificate authority.`,
-		backupCreate(inv), backupVerify(inv), needsLinux(inv, backupRestore(inv)),
-		needsLinux(inv, backupSchedule(inv)))
+		backupCreate(inv), backupVerify(inv), inv.NeedsLinux(backupRestore(inv)), backupSchedule(inv))
 }
 
 // encryptionFlags holds the flags that select the recipients of an encrypted backup.

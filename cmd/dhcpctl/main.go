@@ -2,14 +2,14 @@
 //
 // Each noun of the command line has a file that contains its verbs. A command is a function of an
 // invocation.Invocation, which holds the terminal and the connection. Package migrate has the commands
-// import, sync and rehearse, package configchange applies configurations, and package output formats results.
+// import, sync and rehearse, package configchange applies configurations, package units writes systemd units,
+// and package output formats results.
 //
 // This package is a shell.
 package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"runtime"
 	"slices"
@@ -133,8 +133,8 @@ func addGroups(inv *invocation.Invocation, root *cobra.Command) {
 	group("Every day", statusCommand(inv), deviceCommand(inv), leaseNoun(inv), reservationNoun(inv),
 		subnetNoun(inv), blockNoun(inv), configNoun(inv), alarmNoun(inv), doctorCommand(inv), explainCommand(inv),
 		eventsCommand(inv), topCommand(inv), consoleCommand(inv))
-	group("Find faults", captureCommand(inv), checkNoun(inv), relayNoun(inv), needsLinux(inv, probeCommand(inv)),
-		needsLinux(inv, loadCommand(inv)))
+	group("Find faults", captureCommand(inv), checkNoun(inv), relayNoun(inv), inv.NeedsLinux(probeCommand(inv)),
+		inv.NeedsLinux(loadCommand(inv)))
 	group("Run the cluster", clusterNoun(inv), nodeNoun(inv), backupNoun(inv))
 	group("Connect other systems", nameNoun(inv), zoneNoun(inv), receiverNoun(inv), sourceNoun(inv),
 		migrate.SyncNoun(inv))
@@ -158,18 +158,6 @@ func helpCommand() *cobra.Command {
 			return about.Help()
 		},
 	}
-}
-
-// needsLinux makes a command refuse to run on other systems, before it checks its arguments.
-func needsLinux(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
-	c.Long += "\n\nThis command needs Linux."
-	if inv.NotLinux {
-		c.Args = func(c *cobra.Command, _ []string) error {
-			return fmt.Errorf("%s needs Linux: run it on a Linux machine",
-				strings.TrimPrefix(c.CommandPath(), "dhcpctl "))
-		}
-	}
-	return c
 }
 
 // isTerminal reports whether f is a terminal.

@@ -59,6 +59,7 @@ func TestCommands_AboutOneNode(t *testing.T) {
 		"source key":        "delete set",
 		"subnet":            "add delete list show",
 		"sync":              "dnsmasq forget isc kea",
+		"sync schedule":     "dnsmasq isc kea",
 		"user":              "add certificate delete list password update",
 		"user token":        "add list revoke",
 		"zone":              "check list",

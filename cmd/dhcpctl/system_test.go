@@ -17,6 +17,7 @@ func TestSystem_NotLinux(t *testing.T) {
 		{"probe", "dhcpctl: probe needs Linux", invocation.ExitRefused},
 		{"load", "dhcpctl: load needs Linux", invocation.ExitRefused},
 		{"backup schedule --dry-run", "dhcpctl: backup schedule needs Linux", invocation.ExitRefused},
+		{"sync schedule kea", "dhcpctl: sync schedule kea needs Linux", invocation.ExitRefused},
 		{"backup restore", "dhcpctl: backup restore needs Linux", invocation.ExitRefused},
 		{"probe --help", "This command needs Linux.", invocation.ExitDone},
 		{"cluster status", "no cluster is chosen", invocation.ExitUnreachable},

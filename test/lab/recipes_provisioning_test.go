@@ -35,7 +35,10 @@ set hardware-type = 1
 set statements = "filename = \"boot.ipxe\";"
 create
 `
-	syncByHand = ". /etc/port67/sync.env; dhcpctl sync $SYNC"
+	// These are arguments of dhcpctl sync. The first are those of the page.
+	ofOMAPI = " isc /etc/dhcp/dhcpd.conf --hosts /var/lib/dhcp/dhcpd.leases --site /etc/port67/site.yaml" +
+		" --context dhcp"
+	ofDnsmasq = " dnsmasq /etc/dnsmasq.conf --local --site /etc/port67/site.yaml --context dhcp"
 )
 
 // TestProvisioning types provisioning.md on a fourth machine with systemd. A real dhcpd and a real dnsmasq run
@@ -67,7 +70,7 @@ systemd-run -u old-dnsmasq dnsmasq -d`)
 	t.Log("A server gets another card, and has its address when the command returns.")
 	for _, card := range []string{"02:67:00:00:03:01", "02:67:00:00:03:02"} {
 		o.writes("/etc/dhcp/dhcpd.conf", generatedForISC+"host db { hardware ethernet "+card+"; fixed-address 10.67.3.1; }\n")
-		o.types(syncByHand)
+		o.types("dhcpctl sync" + ofOMAPI)
 		o.finds(o.types("dhcpctl probe --interface eth0 --bind --hardware "+card), `(?s)(ACK.*10\.67\.3\.1)\b`)
 	}
 
@@ -112,9 +115,10 @@ func TestProvisioning_SlowGenerator(t *testing.T) {
 	o.types("sed /sleep/d /etc/dhcp/generator | sh -s 1 2 3; chown nobody /etc/dhcp/dhcpd.conf")
 	o.types("dhcpctl context add dhcp --server 10.67.0.2:6702 --ca /etc/port67/ca.crt " +
 		"--token-file /etc/port67/sync.token")
+	// The installed unit also reads its arguments from a file.
 	o.writes("/etc/port67/sync.env",
 		`SYNC="isc /etc/dhcp/dhcpd.conf --site /etc/port67/site.yaml --context dhcp"`+"\n")
-	o.types(syncByHand + " --accept && systemctl enable --now port67-sync.timer")
+	o.types(". /etc/port67/sync.env; dhcpctl sync $SYNC --accept && systemctl enable --now port67-sync.timer")
 
 	o.types("sh /etc/dhcp/generator 1 2 3 && systemctl restart port67-sync")
 	history := o.types("dhcpctl --context dhcp config history")
@@ -130,13 +134,13 @@ func TestProvisioning_SlowGenerator(t *testing.T) {
 
 // followsDnsmasq switches to a folder of hosts. Runs overlap, and some are killed.
 func (o operator) followsDnsmasq(healthy ...operator) {
-	o.types(`sed -i 's|isc .* --site|dnsmasq /etc/dnsmasq.conf --local --site|' /etc/port67/sync.env`)
-	o.types(syncByHand + " --accept")
+	o.types("dhcpctl sync schedule" + ofDnsmasq + "\nsystemctl daemon-reload")
+	o.types("dhcpctl sync" + ofDnsmasq + " --accept")
 	for i := range 12 {
 		address := fmt.Sprint("10.67.2.", i+1)
 		o.types(fmt.Sprintf("echo 02:67:00:00:02:%02x,%s >/etc/dnsmasq.hosts/c%[1]d", i, address))
-		killed := fmt.Sprintf("timeout -s KILL 0.%03d dhcpctl sync $SYNC", 5+10*i)
-		o.types(". /etc/port67/sync.env; " + killed + " & dhcpctl sync $SYNC & systemctl restart port67-sync && wait $!")
+		killed := fmt.Sprintf("timeout -s KILL 0.%03d dhcpctl sync%s", 5+10*i, ofDnsmasq)
+		o.types(killed + " & dhcpctl sync" + ofDnsmasq + " & systemctl restart port67-sync && wait $!")
 		for _, node := range healthy {
 			node.finds(node.types("dhcpctl config show --stale"), "("+address+`)\b`)
 		}

@@ -19,9 +19,13 @@ func TestProvisioning_Alarm(t *testing.T) {
 	o.types("port67d init\nsystemctl enable --now port67")
 	o.hasLeader()
 	o.writes("/etc/dhcp/dhcpd.conf", generatedForISC)
-	o.writes("/etc/port67/site.yaml", "")
-	o.writes("/etc/port67/sync.env", `SYNC="isc /etc/dhcp/dhcpd.conf --site /etc/port67/site.yaml"`+"\n")
-	o.types(syncByHand + " --accept")
+	// The paths have characters with a meaning in a unit.
+	const arguments = ` isc /etc/dhcp/dhcpd.conf --site /etc/port67/'100% "$HOME" \;.yaml' --state '/srv/my $tate %h'`
+	o.types(`: >/etc/port67/'100% "$HOME" \;.yaml'`)
+	o.types("dhcpctl sync" + arguments + " --accept")
+	next := o.types("dhcpctl sync schedule" + arguments)
+	o.types(o.finds(next, `(systemctl daemon-reload)`) + "\n" + o.finds(next, `(systemctl start \S+)`))
+	o.types("systemd-analyze --man=no verify port67-sync.service port67-sync.timer")
 	const (
 		alarms   = "dhcpctl alarm list -o json"
 		metrics  = "curl -s http://127.0.0.1:6703/metrics"
@@ -37,7 +41,7 @@ func TestProvisioning_Alarm(t *testing.T) {
 
 	t.Log("The timer finds a half-written file, and then a good one.")
 	o.types("cp /etc/dhcp/dhcpd.conf whole; head -c -4 whole >/etc/dhcp/dhcpd.conf")
-	o.types("systemctl enable --now port67-sync.timer")
+	o.types(o.finds(next, `(systemctl enable .*)`))
 	t.Log(o.sees("dhcpctl status -o wide", `(?s)last run has failed.*dhcpd\.conf:4:`))
 	o.sees(metrics, `port67_problems\{kind="sync_stale".* 1\n`)
 	o.types("cp whole /etc/dhcp/dhcpd.conf")
@@ -50,8 +54,9 @@ func TestProvisioning_Alarm(t *testing.T) {
 	o.types("systemctl start port67-sync.timer")
 	ends()
 
-	t.Log("SYNC names another interval while the timer is active.")
-	o.types(`sed -i 's/"$/ --every 1m"/' /etc/port67/sync.env` + "\nsystemctl restart port67-sync")
+	t.Log("The operator chooses another interval while the timer is active.")
+	o.types("dhcpctl sync schedule" + arguments + " --every 1m\nsystemctl daemon-reload\nsystemctl restart port67-sync")
+	o.sees("systemctl show port67-sync.timer -p TimersMonotonic | grep -o 'OnUnitInactiveUSec=[^ ]*'", `^\S+=1min\n$`)
 
 	t.Log("The operator gives up sync.")
 	o.types("systemctl stop port67-sync.timer port67-sync\n" + tenLater)

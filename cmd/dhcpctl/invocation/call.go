@@ -25,24 +25,29 @@ func (inv *Invocation) Dial(c *cobra.Command) (*grpc.ClientConn, error) {
 	if inv.conn != nil {
 		return inv.conn, nil
 	}
-	if err := inv.CheckVariables(c); err != nil {
-		return nil, err
-	}
-	if err := inv.applyContext(c); err != nil {
-		return nil, err
-	}
-	if f := c.Flags(); f.Changed("socket") {
-		if f.Changed("server") {
-			return nil, cli.Usagef(c, "--socket and --server cannot be used together")
-		}
-		inv.Link.Servers = nil // Ignore the servers from the environment.
-	}
-	if err := cmp.Or(inv.Link.checkServers(c), inv.Link.checkCredentials(c)); err != nil {
+	if err := inv.chooseLink(c); err != nil {
 		return nil, err
 	}
 	conn, err := inv.Link.Connect(inv.preference(c)...)
 	inv.conn = conn
 	return conn, err
+}
+
+// chooseLink combines the flags, the environment and the context in inv.Link, and validates the result.
+func (inv *Invocation) chooseLink(c *cobra.Command) error {
+	if err := inv.CheckVariables(c); err != nil {
+		return err
+	}
+	if err := inv.applyContext(c); err != nil {
+		return err
+	}
+	if f := c.Flags(); f.Changed("socket") {
+		if f.Changed("server") {
+			return cli.Usagef(c, "--socket and --server cannot be used together")
+		}
+		inv.Link.Servers = nil // Ignore the servers from the environment.
+	}
+	return cmp.Or(inv.Link.checkServers(c), inv.Link.checkCredentials(c))
 }
 
 // Disconnect closes the connection, if there is one. The next call connects again.

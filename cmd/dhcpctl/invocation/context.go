@@ -3,6 +3,7 @@ package invocation
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -103,4 +104,47 @@ func (inv *Invocation) UseContext(c *cobra.Command, s *contexts.Context) error {
 	conn, err := inv.Link.Connect(inv.preference(c)...)
 	inv.conn = conn
 	return err
+}
+
+// Flag is a global flag with its value.
+type Flag struct {
+	Name, Value string
+	IsPath      bool
+}
+
+// ConnectionFlags returns the flags with which another run connects like c, without the environment. It omits
+// the settings from a context, so that the other run reads their current values.
+func (inv *Invocation) ConnectionFlags(c *cobra.Command) (flags []Flag, err error) {
+	if err := inv.chooseLink(c); err != nil {
+		return nil, err
+	}
+	l := inv.Link
+	named := c.Flags().Changed("context")
+	context := inv.ContextName
+	nodeInEnvironment := inv.Getenv("DHCPCTL_SOCKET") != "" || inv.Getenv("DHCPCTL_SERVER") != ""
+	if !named && !c.Flags().Changed("socket") && !nodeInEnvironment {
+		context = inv.Getenv("PORT67_CONTEXT")
+	}
+	if context != "" {
+		flags = append(flags, Flag{Name: "context", Value: context})
+	}
+	remote := len(l.Servers) > 0
+	for _, f := range []struct {
+		Flag
+		variable string
+		applies  bool
+	}{
+		{Flag{"socket", l.Socket, true}, "DHCPCTL_SOCKET", !remote},
+		{Flag{"server", strings.Join(l.Servers, ","), false}, "DHCPCTL_SERVER", remote},
+		{Flag{"ca", l.CA, true}, "DHCPCTL_CA", remote},
+		{Flag{"cert", l.Cert, true}, "DHCPCTL_CERT", remote && l.Token == ""},
+		{Flag{"key", l.Key, true}, "DHCPCTL_KEY", remote && l.Token == ""},
+		{Flag{"token-file", l.Token, true}, "DHCPCTL_TOKEN_FILE", remote && l.Token != ""},
+		{Flag{"timeout", inv.Timeout.String(), false}, "", inv.Timeout > 0},
+	} {
+		if f.applies && (c.Flags().Changed(f.Name) || !named && inv.Getenv(f.variable) != "") {
+			flags = append(flags, f.Flag)
+		}
+	}
+	return flags, nil
 }

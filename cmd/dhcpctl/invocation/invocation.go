@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -85,6 +86,18 @@ func (inv *Invocation) Asks(c *cobra.Command) *cobra.Command {
 func (inv *Invocation) Reads(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVar(&inv.Stale, "stale", false,
 		"read the node's own copy of the data; this needs no quorum, but the data may be out of date")
+	return c
+}
+
+// NeedsLinux makes a command refuse to run on other systems, before it checks its arguments.
+func (inv *Invocation) NeedsLinux(c *cobra.Command) *cobra.Command {
+	c.Long += "\n\nThis command needs Linux."
+	if inv.NotLinux {
+		c.Args = func(c *cobra.Command, _ []string) error {
+			return fmt.Errorf("%s needs Linux: run it on a Linux machine",
+				strings.TrimPrefix(c.CommandPath(), "dhcpctl "))
+		}
+	}
 	return c
 }
 

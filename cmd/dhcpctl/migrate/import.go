@@ -46,6 +46,9 @@
 // interval from the runs, because a hook that runs often for an hour would look like a timer that has then
 // stopped. The unit asks systemd whether its timer is active, because hooks start the same unit.
 //
+// "dhcpctl sync schedule" writes drop-ins instead of whole units, so that an upgrade of the package can still
+// change the limits of the service.
+//
 // This package is a shell.
 package migrate
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
@@ -63,42 +64,43 @@ Reporting needs an account with the role editor that is not restricted to subnet
 Without a quorum, the command exits with 3.
 
 docs/operations/provisioning.md has the steps for each system.`,
-		syncISC(inv), syncKea(inv), syncDnsmasq(inv), syncForget(inv))
+		append(syncCommands(inv, syncCommand), syncSchedule(inv), syncForget(inv))...)
 }
 
-func syncISC(inv *invocation.Invocation) *cobra.Command {
-	k := iscJob()
-	k.stableNames = true
-	c := syncCommand(inv, k, &cobra.Command{
-		Use:  "isc FILE [FILE] --site FILE",
-		Args: cli.Between(1, "FILE", "FILE"),
-		Example: `  dhcpctl sync isc /etc/dhcp/dhcpd.conf --site site.yaml --accept
+// syncCommands returns a command for the files of each server. complete gives each command its action.
+func syncCommands(inv *invocation.Invocation, complete func(*invocation.Invocation, *syncJob, *cobra.Command),
+) []*cobra.Command {
+	command := func(k *importJob, addFlags func(*importJob, *pflag.FlagSet), c *cobra.Command) *cobra.Command {
+		j := &syncJob{importJob: k}
+		f := c.Flags()
+		addFlags(k, f)
+		f.StringVar(&j.run.Site, "site", "", "file with your own settings, in the format of dhcp.yaml")
+		f.StringVar(&j.folder, "state", syncFolderDefault, "folder for the lock, and for what you have accepted")
+		f.Uint32Var(&j.maxRemovals, "max-removals", 0,
+			"number of hosts that one run may remove or move (default: a tenth of the hosts, and at least 10)")
+		complete(inv, j, c)
+		return c
+	}
+	dhcpd := iscJob()
+	dhcpd.stableNames = true
+	return []*cobra.Command{
+		command(dhcpd, (*importJob).iscFlags, &cobra.Command{
+			Use:  "isc FILE [FILE] --site FILE",
+			Args: cli.Between(1, "FILE", "FILE"),
+			Example: `  dhcpctl sync isc /etc/dhcp/dhcpd.conf --site site.yaml --accept
   dhcpctl sync isc /etc/dhcp/dhcpd.conf --hosts /var/lib/dhcp/dhcpd.leases --site site.yaml`,
-	})
-	k.iscFlags(c.Flags())
-	return c
-}
-
-func syncKea(inv *invocation.Invocation) *cobra.Command {
-	k := keaJob()
-	c := syncCommand(inv, k, &cobra.Command{
-		Use:     "kea FILE [FILE] [FILE] --site FILE",
-		Args:    cli.Between(1, "FILE", "FILE", "FILE"),
-		Example: "  dhcpctl sync kea /etc/kea/kea-dhcp4.conf /etc/kea/kea-dhcp6.conf --site site.yaml",
-	})
-	k.keaFlags(c.Flags())
-	return c
-}
-
-func syncDnsmasq(inv *invocation.Invocation) *cobra.Command {
-	k := dnsmasqJob()
-	c := syncCommand(inv, k, &cobra.Command{
-		Use:     "dnsmasq FILE --site FILE",
-		Args:    cli.Exactly("FILE"),
-		Example: "  dhcpctl sync dnsmasq /etc/dnsmasq.conf --local --site site.yaml",
-	})
-	k.dnsmasqFlags(c.Flags())
-	return c
+		}),
+		command(keaJob(), (*importJob).keaFlags, &cobra.Command{
+			Use:     "kea FILE [FILE] [FILE] --site FILE",
+			Args:    cli.Between(1, "FILE", "FILE", "FILE"),
+			Example: "  dhcpctl sync kea /etc/kea/kea-dhcp4.conf /etc/kea/kea-dhcp6.conf --site site.yaml",
+		}),
+		command(dnsmasqJob(), (*importJob).dnsmasqFlags, &cobra.Command{
+			Use:     "dnsmasq FILE --site FILE",
+			Args:    cli.Exactly("FILE"),
+			Example: "  dhcpctl sync dnsmasq /etc/dnsmasq.conf --local --site site.yaml",
+		}),
+	}
 }
 
 // syncJob holds the inputs and the result of one run.
@@ -111,15 +113,13 @@ type syncJob struct {
 }
 
 // syncCommand sets up c as the command for the files of one server.
-func syncCommand(inv *invocation.Invocation, k *importJob, c *cobra.Command) *cobra.Command {
-	j := &syncJob{importJob: k}
-	c.Short = "Follow a configuration of " + k.server
+func syncCommand(inv *invocation.Invocation, j *syncJob, c *cobra.Command) {
+	c.Short = "Follow a configuration of " + j.server
 	c.Long = `Convert the configuration as an import does, add the settings of the site file, and apply
 the result. The help of the parent command lists the cases that need --accept.`
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if j.run.Site == "" {
-			return cli.Usagef(c, "%s: --site is required: name the file with your own settings, which may be empty",
-				c.CommandPath())
+		if err := j.checkFlags(c); err != nil {
+			return err
 		}
 		if c.Flags().Changed("max-removals") {
 			j.run.MaxRemovals = &j.maxRemovals
@@ -129,15 +129,23 @@ the result. The help of the parent command lists the cases that need --accept.`
 		j.run.Files = output.Join(slices.Concat(args, j.hosts))
 		return runAndSend(inv, c, j)
 	}
-	f := c.Flags()
-	f.StringVar(&j.run.Site, "site", "", "file with your own settings, in the format of dhcp.yaml")
-	f.StringVar(&j.folder, "state", syncFolderDefault, "folder for the lock, and for what you have accepted")
-	f.BoolVar(&j.run.Accept, "accept", false,
+	c.Flags().BoolVar(&j.run.Accept, "accept", false,
 		"apply the files despite all refusals, and remember the hosts and statements that are not imported")
-	f.Uint32Var(&j.maxRemovals, "max-removals", 0,
-		"number of hosts that one run may remove or move (default: a tenth of the hosts, and at least 10)")
-	addEveryFlag(c, j)
-	return inv.Changes(c)
+	c.Flags().DurationVar(&j.every, "every", 0,
+		"interval at which a job repeats this command; the cluster raises an alarm if the runs stop")
+	inv.Changes(c)
+}
+
+// checkFlags returns a usage error if --site is missing, or --every is out of range.
+func (j *syncJob) checkFlags(c *cobra.Command) error {
+	if j.run.Site == "" {
+		return cli.Usagef(c, "%s: --site is required: name the file with your own settings, which may be empty",
+			c.CommandPath())
+	}
+	if c.Flags().Changed("every") && (j.every < time.Second || j.every > everyMax) {
+		return cli.Usagef(c, "--every %v is out of range: use an interval from 1s to 8760h", j.every)
+	}
+	return nil
 }
 
 // runSync makes one run. The caller holds the lock, so that the last run applies the newest files.

@@ -31,18 +31,9 @@ const (
 	everyMax  = 365 * 24 * time.Hour
 )
 
-// addEveryFlag adds the flag that states the interval of the runs.
-func addEveryFlag(c *cobra.Command, j *syncJob) {
-	c.Flags().DurationVar(&j.every, "every", 0,
-		"interval at which a job repeats this command; the cluster raises an alarm if the runs stop")
-}
-
 // runAndSend makes one run, and sends its result. It sends while it has the lock, so that the cluster keeps
 // the result of the last run.
 func runAndSend(inv *invocation.Invocation, c *cobra.Command, j *syncJob) error {
-	if c.Flags().Changed("every") && (j.every < time.Second || j.every > everyMax) {
-		return cli.Usagef(c, "--every %v is out of range: use an interval from 1s to 8760h", j.every)
-	}
 	if inv.DryRun {
 		return runSync(inv, c, j)
 	}
