@@ -38,7 +38,34 @@ type eventWatch struct {
 	req   *adminv1.WatchEventsRequest
 	left  int       // number of events still to print; negative: no limit
 	heard time.Time // time of the last message from a node
+	exec  eventScript
 }
+
+const eventsHelp = `Show lease, reservation, node and configuration events and alarms as they happen, one
+per line, until you press Ctrl-C. -o json prints one object per line, for other
+programs.
+
+If the node fails or is cut off, dhcpctl continues with another node from --server without
+missing an event. To resume after you have stopped the command, give the position of the
+last event with --after; -o wide and -o json show positions. If the node no longer stores
+all events since that position, dhcpctl reports this.
+
+With --exec, dhcpctl runs a script for one event at a time. The script gets the event as
+JSON on its standard input, and in these variables, which may be empty:
+
+  EVENT_KIND        lease, reservation, node, config or alarm
+  EVENT_ACTION      such as bound, renewed, released, expired, created or drained;
+                    raised or cleared for an alarm
+  EVENT_ID          the same if an event is repeated; empty for an alarm
+  EVENT_TEXT        the event in one line
+  EVENT_ADDRESS     the IPv4 address, IPv6 address or prefix of a lease or reservation
+  EVENT_HOSTNAME    the host name of a lease or reservation
+  EVENT_HARDWARE, EVENT_CLIENT, EVENT_CIRCUIT_ID    the client of a lease
+
+When the script has succeeded, dhcpctl saves the position in the state file, and the next
+start resumes there. If the script fails, or runs longer than --timeout (default 1m), the
+command exits with 1, and the next start repeats the event. After Ctrl-C or SIGTERM, the
+running script may finish. Only one command at a time can use a state file.`
 
 // eventsCommand returns the command that shows the cluster's events.
 func eventsCommand(inv *invocation.Invocation) *cobra.Command {
@@ -48,17 +75,11 @@ func eventsCommand(inv *invocation.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "events",
 		Short: "Show events as they happen",
-		Long: `Show lease, reservation, node and configuration events and alarms as they happen, one
-per line, until you press Ctrl-C. -o json prints one object per line, for other
-programs.
-
-If the node fails or is cut off, dhcpctl continues with another node from --server without
-missing an event. To resume after you have stopped the command, give the position of the
-last event with --after; -o wide and -o json show positions. If the node no longer stores
-all events since that position, dhcpctl reports this.`,
+		Long:  eventsHelp,
 		Example: `  dhcpctl events
   dhcpctl events --kind node,config,alarm
-  dhcpctl events --after 4711.0@86400 -o json | jq -r .text`,
+  dhcpctl events --after 4711.0@86400 -o json | jq -r .text
+  dhcpctl events --kind lease --exec ./on-lease --state position`,
 		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if count < 0 {
@@ -74,6 +95,9 @@ all events since that position, dhcpctl reports this.`,
 			if a.left = count; count == 0 {
 				a.left = -1
 			}
+			if a.exec.program != "" {
+				return execEvents(inv, c, a)
+			}
 			return followEvents(inv, c, a)
 		},
 	}
@@ -83,26 +107,34 @@ all events since that position, dhcpctl reports this.`,
 	c.Flags().StringVar(&a.req.Subnet, "subnet", "", "limit lease events to addresses in this subnet")
 	c.Flags().StringVar(&a.req.Search, "search", "", "limit lease events to those that contain this text")
 	c.Flags().IntVar(&count, "count", 0, "stop after this many events (default never)")
+	c.Flags().StringVar(&a.exec.program, "exec", "", "run this script for each event, instead of printing it")
+	c.Flags().StringVar(&a.exec.state, "state", eventStateDefault, "file in which --exec saves its position")
+	cli.Requires(c.Flags(), "state", "exec")
+	cli.Excludes(c.Flags(), "exec", "output")
 	return c
 }
 
 // eventKinds returns the values of --kind.
 func eventKinds() []string { return []string{"lease", "reservation", "node", "config", "alarm"} }
 
-// followEvents prints events until the requested count is reached. If a node fails, it resumes at another
+// followEvents delivers events until the requested count is reached. If a node fails, it resumes at another
 // node.
 func followEvents(inv *invocation.Invocation, c *cobra.Command, a *eventWatch) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
 	for {
-		err := printEvents(inv, ctx, inv.API(c), a)
+		err := receiveEvents(inv, ctx, c, a)
 		switch {
+		case errors.Is(err, errEventPending):
+			return err
 		case err == nil, ctx.Err() != nil:
 			return nil
 		case a.heard.IsZero(), !nodeLost(err):
 			return err
 		case time.Since(a.heard) > resumeMax:
-			fmt.Fprintf(inv.Err, "To continue later: dhcpctl events --after %s\n", a.req.GetAfter())
+			if a.exec.program == "" {
+				fmt.Fprintf(inv.Err, "To continue later: dhcpctl events --after %s\n", a.req.GetAfter())
+			}
 			return err
 		}
 		inv.Disconnect() // The machine at the other end may be down.
@@ -114,49 +146,70 @@ func followEvents(inv *invocation.Invocation, c *cobra.Command, a *eventWatch) e
 	}
 }
 
-// nodeLost reports whether a stream ended because its node stopped or was silent for too long.
+// nodeLost reports whether a call ended because its node stopped or was silent for too long.
 func nodeLost(err error) bool {
 	code := status.Code(err)
-	return code == codes.Unavailable || code == codes.Canceled || errors.Is(err, io.EOF)
+	return code == codes.Unavailable || code == codes.Canceled || code == codes.DeadlineExceeded ||
+		errors.Is(err, io.EOF)
 }
 
-// printEvents prints the events from one node.
-func printEvents(inv *invocation.Invocation, ctx context.Context, client adminv1.EventServiceClient,
-	a *eventWatch) error {
-	ctx, cancel := context.WithCancel(ctx)
+// receiveEvents prints the events from one node, or passes them to the script.
+func receiveEvents(inv *invocation.Invocation, ctx context.Context, c *cobra.Command, a *eventWatch) error {
+	streamCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	silence := time.AfterFunc(silenceMax, cancel)
 	defer silence.Stop()
-	stream, err := client.WatchEvents(ctx, a.req)
-	for err == nil && a.left != 0 {
-		var resp *adminv1.WatchEventsResponse
-		if resp, err = stream.Recv(); err != nil {
-			break
+	deliver := func(e *adminv1.Event) error { return printEvent(inv, e) }
+	if a.exec.program != "" {
+		if err := a.exec.checkCluster(inv, streamCtx, c); err != nil {
+			return err
+		}
+		deliver = func(e *adminv1.Event) error { return a.exec.deliver(inv, c, e) }
+	}
+	stream, err := inv.API(c).WatchEvents(streamCtx, a.req)
+	if err != nil {
+		return err
+	}
+	for a.left != 0 {
+		resp, err := stream.Recv()
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		silence.Stop() // A slow script or reader says nothing about the node.
+		e := resp.GetEvent()
+		if err := deliver(e); err != nil {
+			return err
 		}
 		silence.Reset(silenceMax)
-		e := resp.GetEvent()
-		a.req.After, a.heard = e.GetPosition(), time.Now()
-		if e.GetKind() == adminv1.EventKind_EVENT_KIND_POSITION {
-			continue
+		a.req.After = e.GetPosition()
+		a.heard = time.Now()
+		if e.GetKind() != adminv1.EventKind_EVENT_KIND_POSITION {
+			a.left--
 		}
-		a.left--
-		err = inv.ShowOne(e, func() error {
-			line := fmt.Sprintf("%s  %-6s  %s", output.Clock(e.GetTime()), enumWord(e.GetKind(), "EVENT_KIND_"),
-				e.GetText())
-			if guid := guidOf(e.GetLease()); !strings.Contains(line, guid) {
-				line += ", GUID " + guid
-			}
-			if class := e.GetLease().GetVendorClass(); class != "" {
-				line += fmt.Sprintf(", vendor class %q", class)
-			}
-			if inv.Format == "wide" {
-				line = fmt.Sprintf("%-20s  %s", e.GetPosition(), line)
-			}
-			_, err := fmt.Fprintln(inv.Out, line)
-			return err
-		})
 	}
-	return err
+	return nil
+}
+
+// printEvent prints an event, unless the message has only a position.
+func printEvent(inv *invocation.Invocation, e *adminv1.Event) error {
+	if e.GetKind() == adminv1.EventKind_EVENT_KIND_POSITION {
+		return nil
+	}
+	return inv.ShowOne(e, func() error {
+		line := fmt.Sprintf("%s  %-6s  %s", output.Clock(e.GetTime()), enumWord(e.GetKind(), "EVENT_KIND_"),
+			e.GetText())
+		if guid := guidOf(e.GetLease()); !strings.Contains(line, guid) {
+			line += ", GUID " + guid
+		}
+		if class := e.GetLease().GetVendorClass(); class != "" {
+			line += fmt.Sprintf(", vendor class %q", class)
+		}
+		if inv.Format == "wide" {
+			line = fmt.Sprintf("%-20s  %s", e.GetPosition(), line)
+		}
+		_, err := fmt.Fprintln(inv.Out, line)
+		return err
+	})
 }
 
 // guidOf returns the GUID in the identifier of the client of an event, or "".

@@ -7,11 +7,14 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"port67/cmd/dhcpctl/invocation"
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -19,6 +22,25 @@ import (
 
 // Events that happen while no node answers are delivered by the next node that answers.
 func TestEvents_GoesOn(t *testing.T) {
+	t.Run("printed", func(t *testing.T) { testEventsGoOn(t) })
+	t.Run("script", func(t *testing.T) {
+		script := filepath.Join(t.TempDir(), "script")
+		if err := os.WriteFile(script, []byte("#!/bin/sh\necho \"$EVENT_TEXT\"\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		testEventsGoOn(t, "--exec", script, "--state", script+".position")
+	})
+}
+
+// A NUL in an event would keep the script from starting, and so hold back all later events.
+func TestEventVariables_NUL(t *testing.T) {
+	got := eventVariables(&adminv1.Event{Lease: &adminv1.LeaseEvent{Hostname: "a\x00b"}})
+	if want := "EVENT_HOSTNAME=a\uFFFDb"; !slices.Contains(got, want) {
+		t.Errorf("got %q, want %q among them", got, want)
+	}
+}
+
+func testEventsGoOn(t *testing.T, flags ...string) {
 	cluster := admintest.Sample(t)
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	start := func() (stop func()) {
@@ -41,7 +63,8 @@ func TestEvents_GoesOn(t *testing.T) {
 	var complaints bytes.Buffer
 	code := make(chan int)
 	go func() {
-		code <- run([]string{"--socket", socket, "events", "--after", "0", "--kind", "config,node", "--count", "5"},
+		args := []string{"--socket", socket, "events", "--after", "0", "--kind", "config,node", "--count", "5"}
+		code <- run(append(args, flags...),
 			invocation.Terminal{Out: to, Err: &complaints, Getenv: func(string) string { return "" }})
 		to.Close()
 	}()

@@ -22,6 +22,12 @@ func editorCommand(ctx context.Context, editor, file string) (*exec.Cmd, error) 
 	return exec.CommandContext(ctx, words[0], append(words[1:], file)...), nil
 }
 
+// ownGroup gives a script its own process group, so that Ctrl-C does not reach the script. The end of its
+// context kills only the script itself.
+func ownGroup(script *exec.Cmd) {
+	script.SysProcAttr = &windows.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
+}
+
 // enableEscapes makes a console interpret the escape sequences of progress bars and of dhcpctl top.
 func enableEscapes(f *os.File) {
 	var mode uint32

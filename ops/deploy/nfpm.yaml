@@ -22,6 +22,7 @@ contents:
   - {src: build/stage/dhcpctl.zsh, dst: /usr/share/zsh/site-functions/_dhcpctl, packager: rpm}
   - {src: build/stage/dhcpctl.fish, dst: /usr/share/fish/vendor_completions.d/dhcpctl.fish}
   - {src: ops/deploy/port67.service, dst: /usr/lib/systemd/system/port67.service}
+  - {src: ops/deploy/port67-events.service, dst: /usr/lib/systemd/system/port67-events.service}
   - {src: ops/deploy/port67-sync.service, dst: /usr/lib/systemd/system/port67-sync.service}
   - {src: ops/deploy/port67-sync.timer, dst: /usr/lib/systemd/system/port67-sync.timer}
   - {src: ops/deploy/port67.sysusers, dst: /usr/lib/sysusers.d/port67.conf}

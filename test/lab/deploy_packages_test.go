@@ -147,7 +147,8 @@ func TestPackages(t *testing.T) {
 			"--mount", "sh", "-ec", `mount -t tmpfs port67 /run; exec systemd-analyze "$@"`, "sh", "--root=" + root,
 		}, args...)...)
 	}
-	analyze("--recursive-errors=no", "--man=no", "verify", "port67.service", "port67-sync.service", "port67-sync.timer")
+	analyze("--recursive-errors=no", "--man=no", "verify", "port67.service", "port67-sync.service", "port67-sync.timer",
+		"port67-events.service")
 	analyze("--offline=true", "--threshold=20", "security", "port67.service")
 	dpkg("--remove", "port67")
 	if _, err := os.Stat(filepath.Join(root, "usr/bin/port67d")); !os.IsNotExist(err) {

@@ -130,7 +130,7 @@ func TestRecipe_OverlappingSubnets(t *testing.T) {
 //
 //lab:heavy
 func TestRecipe_LeaseScript(t *testing.T) {
-	const page, log, position = "events.md", "/var/log/leases.tsv", "/var/lib/lease-events/position"
+	const page, log, position = "events.md", "/var/log/leases.tsv", "/var/lib/port67-events/position"
 	r := newBareRig(t, Options{Nodes: 1, Members: -1})
 	c := r.newCaller()
 	o := r.withSystemd(1)
@@ -140,10 +140,9 @@ func TestRecipe_LeaseScript(t *testing.T) {
 	o.types("port67d init --config dhcp.yaml\nsystemctl start port67")
 	c.bind("01") // The script does not get past events.
 
-	o.writes("/usr/local/sbin/on-lease", recipe(t, page, "#!/bin/sh"))
-	o.writes("/usr/local/sbin/lease-events", recipe(t, page, "#!/usr/bin/python3"))
-	o.writes("/etc/systemd/system/lease-events.service", recipe(t, page, "ExecStart="))
+	o.writes("/usr/local/sbin/port67-event", recipe(t, page, "#!/bin/sh"))
 	o.types(recipe(t, page, "systemctl enable"))
+	o.types("systemd-analyze --man=no verify port67-events.service")
 	o.sees("cat "+position, `^\d`)
 
 	want := ""
@@ -160,24 +159,24 @@ func TestRecipe_LeaseScript(t *testing.T) {
 	t.Log("The script fails at its first event, whose text has a meaning in a shell.")
 	o.types("mkdir " + log)
 	bind("02", "", `$(echo a);  "b" 'c * \n %s`)
-	o.sees("journalctl -u lease-events", "non-zero exit status")
+	o.sees("journalctl -u port67-events", "exit status .* repeats this event")
 	o.types("rmdir " + log)
 	bind("03", "laptop", "ge-3")
 	logged()
 
 	t.Log("The service restarts, and then the node.")
-	o.types("systemctl stop lease-events")
+	o.types("systemctl stop port67-events")
 	bind("04", "printer", "ge-4")
-	o.types("systemctl start lease-events")
+	o.types("systemctl start port67-events")
 	logged()
 	o.types("systemctl restart port67")
 	bind("05", "phone", "ge-5")
 	logged()
 
 	t.Log("The history does not contain the position.")
-	o.types("systemctl stop lease-events\necho 999999 >" + position + "\nsystemctl start lease-events")
+	o.types("systemctl stop port67-events\necho 999999 >" + position + "\nsystemctl start port67-events")
 	text := readFile(t, "../../docs/operations/"+page)
-	o.sees("journalctl -u lease-events", o.finds(text, `says that the node "(.*?)"`))
+	o.sees("journalctl -u port67-events", o.finds(text, `says that the node "(.*?)"`))
 	o.types(o.finds(text, "`(rm .*?)`"))
 	o.sees("cat "+position, `^\d`)
 	bind("06", "camera", "ge-6")
