@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -10,7 +9,6 @@ import (
 	"port67/storage/option/opt4"
 	"port67/storage/option/opt6"
 	"port67/storage/option6"
-	"port67/storage/reservation"
 )
 
 // This file holds what a configuration needs in a cluster at a lower feature level.
@@ -80,72 +78,6 @@ func (c *Config) UninheritedAt(level uint32) []Problem {
 		return c.uninherited()
 	}
 	return nil
-}
-
-// WriteForLevel10 rewrites c, so that it means at feature level 10 what it means at level 11, where possible.
-// Each level repeats the sub-options of option 17 that it inherits, and GUIDs become client identifiers.
-// DHCPv6 has no such identifier, so IPv6 reservations lose their GUIDs. waiting is the number of those.
-func (c *Config) WriteForLevel10() (waiting int) {
-	c.linkValidator().eachLevel(func(_ string, s *Settings, around []*Settings) {
-		for _, outer := range slices.Backward(around) {
-			s.repeatVendorOptions6(outer)
-		}
-	})
-	rewrite := func(list []Reservation, inIPv6 bool) []Reservation {
-		var kept []Reservation
-		for _, r := range list {
-			isIPv4 := !inIPv6 && !r.Address.Is6() && !r.Prefix.IsValid()
-			if r.HasGUID() && !isIPv4 {
-				waiting++
-			}
-			r.removeGUIDs(isIPv4)
-			if len(r.steps()) > 0 {
-				kept = append(kept, r)
-			}
-		}
-		return kept
-	}
-	c.Reservations = rewrite(c.Reservations, false)
-	for i := range c.Subnets {
-		s := &c.Subnets[i]
-		s.Reservations = rewrite(s.Reservations, s.Prefix.Addr().Is6())
-	}
-	return waiting
-}
-
-// repeatVendorOptions6 adds to each enterprise in option 17 of s the sub-options that only outer has.
-func (s *Settings) repeatVendorOptions6(outer *Settings) {
-	own := s.vendorOptions6()
-	if len(own) == 0 {
-		return
-	}
-	lost := option6.OtherSubOptions(outer.vendorOptions6(), own)
-	lost = option6.OtherEnterprises(lost, option6.OtherEnterprises(lost, own))
-	i, _ := slices.BinarySearchFunc(s.Options6, opt6.VendorOptions, byCode6)
-	s.Options6 = slices.Clone(s.Options6)
-	s.Options6[i].Data = option6.JoinEnterprises(lost, own)
-}
-
-// removeGUIDs removes the GUIDs of r. With addsIDs, it adds the client identifiers that mean the same.
-func (r *Reservation) removeGUIDs(addsIDs bool) {
-	for i, hw := range slices.Backward(r.Hardware) {
-		if !reservation.IsGUID(hw) {
-			continue
-		}
-		id := lease.GUIDKey(string(hw)).Identifier()
-		isListed := slices.ContainsFunc(r.ClientID, func(other []byte) bool { return bytes.Equal(other, id) })
-		isNew := addsIDs && !isListed
-		r.Hardware = slices.Concat(r.Hardware[:i], r.Hardware[i+1:])
-		if isNew {
-			r.ClientID = append(slices.Clip(r.ClientID), id)
-		}
-		if names := r.Hostnames; len(names) > 0 { // They are in the order of the identifiers.
-			r.Hostnames = slices.Concat(names[:i], names[i+1:])
-			if isNew {
-				r.Hostnames = append(r.Hostnames, names[i])
-			}
-		}
-	}
 }
 
 func (c *Config) uninherited() []Problem {

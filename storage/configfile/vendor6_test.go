@@ -1,7 +1,6 @@
 package configfile
 
 import (
-	"fmt"
 	"testing"
 
 	"port67/internal/feature"
@@ -45,34 +44,5 @@ subnets:
 		if _, got := e.Options6.Options[0].Describe(); "{"+got+"}" != k.want {
 			t.Errorf("level %d, classes %v: got %s, want %s", k.level, k.classes, got, k.want)
 		}
-	}
-}
-
-// A configuration for level 10 repeats what a level inherits, and keeps each host name with its identifier.
-func TestWriteForLevel10(t *testing.T) {
-	const template = `
-options6: {vendor-opts: {7: {1: hex:a1, 2: hex:a2}, 8: {1: hex:b1}}}
-subnets:
-  - prefix: "2001:db8:5::/64"
-    options6: {vendor-opts: {7: {%s2: hex:f2}}}
-    pools: [{range: "2001:db8:5::/112", options6: {vendor-opts: {7: {%s3: hex:e3}}}}]
-    reservations: [{address: "2001:db8:5::1:1", hardware: [%s02:67:00:00:00:02]}%s]
-  - prefix: 10.67.0.0/16
-    reservations: [{address: 10.67.0.9, %s}]
-`
-	c, problems := Decode("", fmt.Appendf(nil, template, "", "",
-		"0x0002c90300a1b2c4, ", `, {address: "2001:db8:5::1:2", hardware: 0x0002c90300a1b2c5}`,
-		"hardware: [0x0002c90300a1b2c3, 02:67:00:00:00:01], hostname: [ib, eth]"))
-	want, more := Decode("", fmt.Appendf(nil, template, "1: hex:a1, ", "1: hex:a1, 2: hex:f2, ", "", "",
-		"hardware: 02:67:00:00:00:01, client-id: 200002c90300a1b2c3, hostname: [eth, ib]"))
-	if len(problems)+len(more) > 0 {
-		t.Fatal(problems, more)
-	}
-	if waiting := c.WriteForLevel10(); waiting != 2 {
-		t.Errorf("got %d IPv6 reservations that wait for level 11, want 2", waiting)
-	}
-	got, _ := Encode(c)
-	if text, err := Encode(want); err != nil || string(got) != string(text) {
-		t.Errorf("got\n%s\nwant\n%s\n%v", got, text, err)
 	}
 }
