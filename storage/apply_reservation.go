@@ -12,6 +12,10 @@ import (
 	"port67/storage/reservation"
 )
 
+// SpecifyAddress is the remedy in the refusal of a reservation whose pools have no free address. A caller
+// that cannot specify an address replaces it with another remedy.
+const SpecifyAddress = "specify an address outside the pools"
+
 // ReservationChangesMax is the maximum number of reservations that one command changes. That takes about 200
 // ms, during which all nodes wait.
 const ReservationChangesMax = 20_000
@@ -263,9 +267,8 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 	if c.Choose && !r.Address.IsValid() {
 		r.Address, ok = p.choose(sub, named)
 		if !ok {
-			return fmt.Sprintf("no address is free in the pools of %v: specify an address outside the pools, "+
-				"or add a pool",
-				named), reservation.FieldSubnet
+			return fmt.Sprintf("no address is free in the pools of %v: %s, or add a pool", named,
+				SpecifyAddress), reservation.FieldSubnet
 		}
 		return r.Wrong()
 	}

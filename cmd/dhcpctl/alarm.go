@@ -15,6 +15,7 @@ import (
 	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/storage/config"
 )
 
@@ -82,7 +83,7 @@ func printAlarms(inv *invocation.Invocation, list *adminv1.ListAlarmsResponse, w
 
 // alarmText returns the subject of an alarm and its text. The text about a lost quorum names its subject.
 func alarmText(a *adminv1.Alarm) string {
-	if a.GetKind() == "quorum_lost" {
+	if a.GetKind() == alarmid.QuorumLost {
 		return a.GetText()
 	}
 	return a.GetSubject() + ": " + a.GetText()
@@ -119,7 +120,7 @@ func alarmAge(a *adminv1.Alarm) string {
 func bootAlarms(inv *invocation.Invocation, c *cobra.Command) ([]*adminv1.Alarm, error) {
 	resp, err := inv.API(c).ListAlarms(c.Context(), &adminv1.ListAlarmsRequest{})
 	return slices.DeleteFunc(resp.GetAlarms(),
-		func(a *adminv1.Alarm) bool { return a.GetKind() != "boot_files_missing" }), err
+		func(a *adminv1.Alarm) bool { return a.GetKind() != alarmid.BootFilesMissing }), err
 }
 
 func alarmWithRemedy(a *adminv1.Alarm) string {
@@ -171,7 +172,7 @@ func printAlarmHistory(inv *invocation.Invocation, all *adminv1.ListAlarmHistory
 		if e.GetEndTime() != nil {
 			ended = output.Clock(e.GetEndTime())
 		}
-		if a.GetKind() == "leader_changed" {
+		if a.GetKind() == alarmid.LeaderChanged {
 			ended, lasted = output.None, output.None
 		}
 		table.Add(output.Clock(a.GetStartTime()), ended, lasted, e.GetCount(), severityWord(a), a.GetTitle(),

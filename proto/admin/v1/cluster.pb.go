@@ -437,7 +437,11 @@ type GetStatusResponse struct {
 	// if the quorum is lost. It is 0 for two nodes, even if arbiter.ready is true.
 	FailureTolerance int32 `protobuf:"varint,32,opt,name=failure_tolerance,json=failureTolerance,proto3" json:"failure_tolerance,omitempty"`
 	// quorum_margin describes the failure tolerance in words.
-	QuorumMargin string  `protobuf:"bytes,15,opt,name=quorum_margin,json=quorumMargin,proto3" json:"quorum_margin,omitempty"`
+	QuorumMargin string `protobuf:"bytes,15,opt,name=quorum_margin,json=quorumMargin,proto3" json:"quorum_margin,omitempty"`
+	// quorum_brief is quorum_margin in a few words, for a status bar.
+	QuorumBrief string `protobuf:"bytes,70,opt,name=quorum_brief,json=quorumBrief,proto3" json:"quorum_brief,omitempty"`
+	// quorum_steady is quorum_margin without the age of the arbiter's last check, which changes all the time.
+	QuorumSteady string  `protobuf:"bytes,71,opt,name=quorum_steady,json=quorumSteady,proto3" json:"quorum_steady,omitempty"`
 	Nodes        []*Node `protobuf:"bytes,16,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// cluster_clock is the cluster time in seconds. It is not related to the time of day.
 	ClusterClock int64 `protobuf:"varint,17,opt,name=cluster_clock,json=clusterClock,proto3" json:"cluster_clock,omitempty"`
@@ -644,6 +648,20 @@ func (x *GetStatusResponse) GetFailureTolerance() int32 {
 func (x *GetStatusResponse) GetQuorumMargin() string {
 	if x != nil {
 		return x.QuorumMargin
+	}
+	return ""
+}
+
+func (x *GetStatusResponse) GetQuorumBrief() string {
+	if x != nil {
+		return x.QuorumBrief
+	}
+	return ""
+}
+
+func (x *GetStatusResponse) GetQuorumSteady() string {
+	if x != nil {
+		return x.QuorumSteady
 	}
 	return ""
 }
@@ -4930,7 +4948,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\t_answered\"R\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
 	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\x12!\n" +
-	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\x9a\x0f\n" +
+	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\xe2\x0f\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4950,7 +4968,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"has_quorum\x18\r \x01(\bR\thasQuorum\x12+\n" +
 	"\x11failure_tolerance\x18  \x01(\x05R\x10failureTolerance\x12#\n" +
-	"\rquorum_margin\x18\x0f \x01(\tR\fquorumMargin\x12+\n" +
+	"\rquorum_margin\x18\x0f \x01(\tR\fquorumMargin\x12!\n" +
+	"\fquorum_brief\x18F \x01(\tR\vquorumBrief\x12#\n" +
+	"\rquorum_steady\x18G \x01(\tR\fquorumSteady\x12+\n" +
 	"\x05nodes\x18\x10 \x03(\v2\x15.port67.admin.v1.NodeR\x05nodes\x12#\n" +
 	"\rcluster_clock\x18\x11 \x01(\x03R\fclusterClock\x12#\n" +
 	"\rlevel_outlook\x18\x12 \x01(\tR\flevelOutlook\x12!\n" +

@@ -77,7 +77,8 @@ func (ev *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 		if hasLost(st) {
 			details = "this node has lost the quorum"
 		}
-		a := quorumLost.of("", &Alarm{Subject: alarmid.QuorumSubject, Text: quorumMargin(*st), Details: details})
+		a := quorumLost.of("",
+			&Alarm{Subject: alarmid.QuorumSubject, Text: quorumMargin(*st).Text, Details: details})
 		if remedy := remedyWithoutQuorum(st); remedy != "" {
 			a.Remedy = remedy
 		} else if CanTakeOver(st) {
@@ -91,7 +92,7 @@ func (ev *Evaluator) addCluster(alarms raised, st *membership.Status, outlook *O
 		}))
 	case st.Leader == "" && st.LeaderOfOthers != "":
 		alarms.add(callsFail.of(memberName(st, st.LeaderOfOthers), &Alarm{
-			Subject: "calls to " + memberName(st, st.LeaderOfOthers), Text: quorumMargin(*st),
+			Subject: "calls to " + memberName(st, st.LeaderOfOthers), Text: quorumMargin(*st).Text,
 		}))
 	}
 	nodes := NodesOf(*st)

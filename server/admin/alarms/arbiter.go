@@ -56,8 +56,10 @@ func describeWinner(a *membership.Arbiter) string {
 	return a.Winner + " has won the automatic take-over"
 }
 
+const survivesEither = "survives the loss of either node"
+
 func describeReady(a *membership.Arbiter) string {
-	return "survives the loss of either node (arbiter checked " + humanize.DurationInOneUnit(a.Checked) + " ago)"
+	return survivesEither + " (arbiter checked " + humanize.DurationInOneUnit(a.Checked) + " ago)"
 }
 
 // whyNotReady returns the reasons why a pair does not survive the loss of either node.

@@ -50,11 +50,26 @@ func confirmation(at time.Time) string {
 	return "a new client got an address " + humanize.DurationInOneUnit(age) + " ago"
 }
 
+// Margin describes in words how many more voters can fail.
+type Margin struct {
+	Brief  string // a few words
+	Text   string
+	Steady string // Text without ages
+}
+
+// marginThat returns a Margin whose text begins with its brief form.
+func marginThat(brief, rest string) Margin { return Margin{brief, brief + rest, brief + rest} }
+
 // MarginWith completes the description of the quorum with the failures that clients would notice.
-func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
-	margin := quorumMargin(*st)
+func MarginWith(st *membership.Status, losses []*adminv1.Loss) Margin {
+	margin, rest := quorumMargin(*st), describeNoticed(st, losses)
+	return Margin{margin.Brief, margin.Text + rest, margin.Steady + rest}
+}
+
+// describeNoticed returns what the losses add to the text of a Margin, or "".
+func describeNoticed(st *membership.Status, losses []*adminv1.Loss) string {
 	if st.FailureTolerance < 1 && !st.Arbiter.Ready || st.Leader == "" {
-		return margin
+		return ""
 	}
 	var noticed []string
 	rooms, allRooms := 0, true
@@ -69,43 +84,47 @@ func MarginWith(st *membership.Status, losses []*adminv1.Loss) string {
 	}
 	switch {
 	case len(noticed) > 0:
-		return margin + ", but clients would notice the loss of " + humanize.List(noticed, "or")
+		return ", but clients would notice the loss of " + humanize.List(noticed, "or")
 	case rooms > 1 && allRooms && !st.Arbiter.Ready:
-		margin += ", or any one room"
+		return ", or any one room"
 	}
-	return margin
+	return ""
 }
 
-// quorumMargin says in words how many more voters can fail.
-func quorumMargin(st membership.Status) string {
+// quorumMargin returns the Margin of the quorum alone.
+func quorumMargin(st membership.Status) Margin {
+	const lost, last = "quorum lost", "can lose no more nodes"
 	switch n := st.FailureTolerance; {
 	case hasLost(&st):
-		return "quorum lost: " + describeWinner(&st.Arbiter) + ", and this node gives no address from a pool " +
-			"to new clients"
+		return marginThat(lost, ": "+describeWinner(&st.Arbiter)+", and this node gives no address from a pool "+
+			"to new clients")
 	case st.ServedWithoutQuorum > 0:
-		return "no quorum: " + describeNoQuorum(&st)
+		return marginThat("no quorum", ": "+describeNoQuorum(&st))
 	case n < 0 && st.Unapplied == 0 && st.AppliedIndex == 0:
-		return "unknown: this new node has received no data yet; try again in a few seconds, or on another node"
+		return marginThat("unknown",
+			": this new node has received no data yet; try again in a few seconds, or on another node")
 	case n < 0 && st.Unapplied > 0:
-		return "quorum lost: this node serves no client"
+		return marginThat(lost, ": this node serves no client")
 	case n < 0:
-		return "quorum lost: new clients get no address, and existing leases gradually expire"
+		return marginThat(lost, ": new clients get no address, and existing leases gradually expire")
 	case st.Leader == "" && st.LeaderOfOthers != "":
-		return memberName(&st, st.LeaderOfOthers) + " leads, but this node cannot reach it"
+		text := memberName(&st, st.LeaderOfOthers) + " leads, but this node cannot reach it"
+		return Margin{"leader not responding", text, text}
 	case st.Leader == "" && len(st.Causes) > 0:
-		return "this node has no leader, although a majority is running"
+		return marginThat("this node has no leader", ", although a majority is running")
 	case st.Leader == "":
-		return "no leader is known here yet: this node has just started, or the nodes are electing one"
+		return marginThat("no leader is known here yet",
+			": this node has just started, or the nodes are electing one")
 	case st.Arbiter.Ready:
-		return describeReady(&st.Arbiter)
+		return Margin{survivesEither, describeReady(&st.Arbiter), survivesEither}
 	case n == 0 && st.Arbiter.Used && len(redundancy.SiteOf(st.Members).Members) == 2:
-		return "can lose no more nodes: " + whyNotReady(&st.Arbiter, false)
+		return marginThat(last, ": "+whyNotReady(&st.Arbiter, false))
 	case n == 0:
-		return "can lose no more nodes" + describeLearners(st)
+		return marginThat(last, describeLearners(st))
 	case n == 1:
-		return "can lose 1 more node"
+		return marginThat("can lose 1 more node", "")
 	default:
-		return "can lose " + strconv.Itoa(n) + " more nodes"
+		return marginThat("can lose "+strconv.Itoa(n)+" more nodes", "")
 	}
 }
 

@@ -2,8 +2,10 @@ package alarms
 
 import (
 	"testing"
+	"time"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
 	"port67/storage/membership"
 )
 
@@ -26,8 +28,32 @@ func TestMarginWith(t *testing.T) {
 		"can lose 1 more node": {Node: "n2", UnprovenSubnets: []string{"voice"}},
 		"can lose 1 more node, but clients would notice the loss of n2": {Node: "n2", Subnets: []string{"voice"}},
 	} {
-		if got := MarginWith(&membership.Status{Leader: "n1", FailureTolerance: 1}, []*adminv1.Loss{loss}); got != want {
+		if got := MarginWith(&membership.Status{Leader: "n1", FailureTolerance: 1}, []*adminv1.Loss{loss}).Text; got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// The console shows the short forms without taking the text apart.
+func TestMarginWith_ShortForms(t *testing.T) {
+	const either, noticed = "survives the loss of either node", ", but clients would notice the loss of n2"
+	const unreached = "n1 leads, but this node cannot reach it"
+	members := []membership.Member{{Node: storage.Node{ID: "1", Name: "n1"}}}
+	for _, tt := range []struct {
+		status membership.Status
+		want   Margin
+	}{
+		{
+			membership.Status{Leader: "1", Arbiter: membership.Arbiter{Ready: true, Checked: 4 * time.Second}},
+			Margin{either, either + " (arbiter checked 4s ago)" + noticed, either + noticed},
+		},
+		{
+			membership.Status{LeaderOfOthers: "1", Members: members},
+			Margin{"leader not responding", unreached, unreached},
+		},
+	} {
+		if got := MarginWith(&tt.status, []*adminv1.Loss{{Node: "n2", QuorumLost: true}}); got != tt.want {
+			t.Errorf("got %q, want %q", got, tt.want)
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"port67/server/admin/reservationapi"
 	"port67/server/admin/reservations"
 	"port67/server/diag/search"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -389,8 +390,8 @@ func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevice
 		resp, err = s.Records.ChangeReservations(ctx, changes)
 	}
 	for _, p := range resp.GetProblems() {
-		why := strings.Replace(p.GetText(), "specify an address outside the pools", "add a reservation with an "+
-			"address outside the pools", 1)
+		why := strings.Replace(p.GetText(), storage.SpecifyAddress,
+			"add a reservation with an address outside the pools", 1)
 		problems = append(problems, names[p.GetIndex()]+": "+why)
 	}
 	if more := len(problems) - problemsNamed; more > 0 {

@@ -91,7 +91,9 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	if st.Yields {
 		resp.CleanStops = ahead.CleanStops()
 	}
-	resp.QuorumMargin, resp.Unserved = alarms.MarginWith(&st, resp.Losses), s.unservedInterfaces()
+	margin := alarms.MarginWith(&st, resp.Losses)
+	resp.QuorumMargin, resp.QuorumBrief, resp.QuorumSteady = margin.Text, margin.Brief, margin.Steady
+	resp.Unserved = s.unservedInterfaces()
 	resp.Impairments = alarms.ImpairmentsOf(slices.Concat(alarms.Impairments(s.Backend, e),
 		ahead.Impairments(), s.Evaluator.BootImpairments()))
 	resp.UnservedClients = alarms.UnservedClientsOf(s.Evaluator.UnservedReports())

@@ -167,9 +167,7 @@ const colours = { alarm: "bad", config: "warn", node: "warn" };
 function cellsOf(e) {
   const kind = word(e.kind, "EVENT_KIND_");
   const [address, author] = [e.lease?.address, (e.lease ?? e.config ?? e.reservation)?.author];
-  const text = author
-    ? e.text.replace(", by " + author, () => ", by " + person(author)?.textContent)
-    : e.text;
+  const text = author ? e.text.replace(author, () => person(author)?.textContent) : e.text;
   return [
     el("span.tight", {}, when((e.alarm && !e.alarm.over && e.alarm.start_time) || e.time, true)),
     el("span", { class: e.alarm?.over ? "good" : (colours[kind] ?? "faint") }, kind),

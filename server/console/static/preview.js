@@ -209,7 +209,7 @@ const undone = (diff) =>
       ["Where", "Effect of your change", "Undoes"],
       byOthers(diff).map((o) => [
         o.path,
-        o.text.replace(/^(added|removed|changed)\b/, "would be $1"),
+        o.text.startsWith(o.kind) ? `would be ${o.text}` : o.text,
         Number(o.revision)
           ? ["the change by ", person(o.author) || "an unknown user", ` in revision ${o.revision}`]
           : "a change by an unknown user",

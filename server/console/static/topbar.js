@@ -27,14 +27,6 @@ export function showCritical(alarms) {
 }
 
 /**
- * briefOf returns the first words of the quorum's margin, unless the rest takes them back.
- * @param {string} margin
- */
-function briefOf(margin) {
-  return margin.includes("leads, but") ? "leader not responding" : margin.split(/[:;,]| \(/)[0];
-}
-
-/**
  * keepTopBar keeps the top bar current until left is aborted.
  * @param {AbortSignal} left
  * @param {{expired: () => void, loginChanged: (user: Message) => void, rightsChanged: () => void}} on
@@ -51,7 +43,7 @@ export function keepTopBar(left, { expired, loginChanged, rightsChanged }) {
     cluster.status = status;
     followMembers();
     margin.className = quorumClass(status);
-    write(margin, briefOf(status.quorum_margin));
+    write(margin, status.quorum_brief);
     document.body.classList.toggle("no-quorum", !status.has_quorum);
     showNotice(...noticeOf(status));
     enter(status.has_quorum ? "quorum" : "no quorum");
