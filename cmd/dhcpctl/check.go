@@ -17,6 +17,7 @@ import (
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms/alarmid"
 	"port67/server/diag/checks"
 )
 
@@ -276,7 +277,7 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 	var all []poolUsage
 	for _, s := range subnets {
 		for _, p := range s.GetPools() {
-			known := muted["subnet "+s.GetPrefix()] || muted["pool "+p.GetRange()]
+			known := muted[alarmid.SubnetSubject(s.GetPrefix())] || muted[alarmid.PoolSubject(p.GetRange())]
 			known = known || mayBeFull(p) // Its alarm says whether a device waits.
 			if empty[p.GetRange()] {
 				all = append(all, poolUsage{describePool(p), 100, known})
