@@ -50,13 +50,13 @@ missing an event. To resume after you have stopped the command, give the positio
 last event with --after; -o wide and -o json show positions. If the node no longer stores
 all events since that position, dhcpctl reports this.
 
-With --exec, dhcpctl runs a script for one event at a time. The script gets the event as
-JSON on its standard input, and in these variables, which may be empty:
+With --exec, dhcpctl runs a script for one event at a time. It omits alarms, because they
+cannot be replayed. The script gets the event as JSON on its standard input, and in these
+variables, which may be empty:
 
-  EVENT_KIND        lease, reservation, node, config or alarm
-  EVENT_ACTION      such as bound, renewed, released, expired, created or drained;
-                    raised or cleared for an alarm
-  EVENT_ID          the same if an event is repeated; empty for an alarm
+  EVENT_KIND        lease, reservation, node or config
+  EVENT_ACTION      such as bound, renewed, released, expired, created or drained
+  EVENT_ID          the same if an event is repeated
   EVENT_TEXT        the event in one line
   EVENT_ADDRESS     the IPv4 address, IPv6 address or prefix of a lease or reservation
   EVENT_HOSTNAME    the host name of a lease or reservation
@@ -181,11 +181,13 @@ func receiveEvents(inv *invocation.Invocation, ctx context.Context, c *cobra.Com
 			return err
 		}
 		silence.Reset(silenceMax)
-		a.req.After = e.GetPosition()
-		a.heard = time.Now()
-		if e.GetKind() != adminv1.EventKind_EVENT_KIND_POSITION {
+		// The next start repeats an event that has not moved the position, so --count must not stop there.
+		repeats := a.exec.program != "" && e.GetPosition() == a.req.GetAfter()
+		if e.GetKind() != adminv1.EventKind_EVENT_KIND_POSITION && !repeats {
 			a.left--
 		}
+		a.req.After = e.GetPosition()
+		a.heard = time.Now()
 	}
 	return nil
 }

@@ -50,6 +50,16 @@ type eventScript struct {
 
 // execEvents locks the state file, and passes the events after its position to the script.
 func execEvents(inv *invocation.Invocation, c *cobra.Command, a *eventWatch) error {
+	if slices.Contains(a.req.GetKinds(), adminv1.EventKind_EVENT_KIND_ALARM) {
+		return cli.Usagef(c, "--exec cannot resume alarms after a stop: remove alarm from --kind, and send alarms "+
+			"to a webhook, as docs/operations/events.md describes")
+	}
+	if len(a.req.GetKinds()) == 0 {
+		a.req.Kinds = []adminv1.EventKind{
+			adminv1.EventKind_EVENT_KIND_LEASE, adminv1.EventKind_EVENT_KIND_RESERVATION,
+			adminv1.EventKind_EVENT_KIND_NODE, adminv1.EventKind_EVENT_KIND_CONFIG,
+		}
+	}
 	s := &a.exec
 	if _, err := exec.LookPath(s.program); err != nil {
 		return fmt.Errorf("--exec %s: %w: give the path of an executable file, without arguments", s.program,
@@ -188,10 +198,6 @@ func eventAction(e *adminv1.Event) string {
 		return enumWord(e.GetReservation().GetKind(), "RESERVATION_EVENT_KIND_")
 	case e.GetNode() != nil:
 		return enumWord(e.GetNode().GetKind(), "NODE_EVENT_KIND_")
-	case e.GetAlarm().GetOver():
-		return "cleared"
-	case e.GetAlarm() != nil:
-		return "raised"
 	}
 	return ""
 }

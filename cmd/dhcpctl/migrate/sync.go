@@ -118,7 +118,7 @@ func syncCommand(inv *invocation.Invocation, j *syncJob, c *cobra.Command) {
 	c.Long = `Convert the configuration as an import does, add the settings of the site file, and apply
 the result. The help of the parent command lists the cases that need --accept.`
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := j.checkFlags(c); err != nil {
+		if err := j.checkSiteAndInterval(c); err != nil {
 			return err
 		}
 		if c.Flags().Changed("max-removals") {
@@ -136,8 +136,8 @@ the result. The help of the parent command lists the cases that need --accept.`
 	inv.Changes(c)
 }
 
-// checkFlags returns a usage error if --site is missing, or --every is out of range.
-func (j *syncJob) checkFlags(c *cobra.Command) error {
+// checkSiteAndInterval returns a usage error if --site is missing, or --every is out of range.
+func (j *syncJob) checkSiteAndInterval(c *cobra.Command) error {
 	if j.run.Site == "" {
 		return cli.Usagef(c, "%s: --site is required: name the file with your own settings, which may be empty",
 			c.CommandPath())

@@ -42,7 +42,7 @@ func scheduleCommand(inv *invocation.Invocation, j *syncJob, c *cobra.Command) {
 	example, _, _ := strings.Cut(c.Example, "\n")
 	c.Example = strings.NewReplacer(" sync ", " sync schedule ", " --accept", "").Replace(example)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := j.checkFlags(c); err != nil {
+		if err := j.checkSiteAndInterval(c); err != nil {
 			return err
 		}
 		for _, file := range slices.Concat(args, j.hosts, j.duids, []string{j.run.Site}) {
