@@ -2,7 +2,6 @@ package keaapi
 
 import (
 	"context"
-	"strings"
 )
 
 // A global reservation without an address is a host of both services. Programs delete and add each host
@@ -42,7 +41,5 @@ func (s *server) addPart(ctx context.Context, q *query, n *newHost, h *host) (an
 	if n.Hostname == "" {
 		n.said.arguments["hostname"] = h.GetHostname()
 	}
-	a, err := s.updateReservation(ctx, q)
-	a.Text = strings.Replace(a.Text, "updated", "added", 1)
-	return a, err
+	return s.changeHost(ctx, q, "Host added.")
 }

@@ -274,6 +274,11 @@ func isRefusal(err error) bool {
 // updateReservation answers reservation-update of later Kea releases: it replaces the host that has the given
 // identifier, and keeps what Kea's format lacks.
 func (s *server) updateReservation(ctx context.Context, q *query) (answer, error) {
+	return s.changeHost(ctx, q, "Host updated.")
+}
+
+// changeHost gives an existing host the values of q. done begins the text of a successful answer.
+func (s *server) changeHost(ctx context.Context, q *query, done string) (answer, error) {
 	n, err := s.parseHost(ctx, q)
 	if err != nil {
 		return answer{}, err
@@ -312,7 +317,7 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 			_, err = s.reservations.UpdateReservation(ctx, req)
 		}
 	}
-	return answer{Text: "Host updated." + n.without}, err
+	return answer{Text: done + n.without}, err
 }
 
 // checkSubnet refuses an address outside the subnet of n, because the admin API would move the host.

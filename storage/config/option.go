@@ -187,33 +187,33 @@ func Unsendable(code uint8, never bool) string {
 // configured. It refuses only the options that the protocol controls in ordinary replies.
 func RefusedOption(code uint8) string {
 	switch code {
-	case 0, 255:
+	case opt4.Pad, opt4.End:
 		return "is Pad or End, not an option"
-	case 51:
+	case opt4.LeaseTime:
 		return "is the lease time: set lease.default, lease.min and lease.max"
-	case 52:
+	case opt4.Overload:
 		return "is used by the server when a reply does not fit otherwise"
-	case 53, 56:
+	case opt4.MessageType, opt4.Message:
 		return "is part of the protocol and set by the server"
-	case 54:
+	case opt4.ServerID:
 		return "is the server's address: set service-address of the subnet, or server-identifier behind NAT"
-	case 58:
+	case opt4.T1:
 		return "is the renewal time: set t1"
-	case 59:
+	case opt4.T2:
 		return "is the rebinding time: set t2"
-	case 61:
+	case opt4.ClientID:
 		return "is returned as the client sent it: set echo-client-id"
-	case 50, 55, 57:
+	case opt4.RequestedAddress, opt4.ParameterList, opt4.MaxSize:
 		return "is sent by clients only, and is forbidden in replies (RFC 2131 §4.3.1)"
-	case 97:
+	case opt4.MachineID:
 		return "is returned to boot firmware as the firmware sent it"
-	case 80:
+	case opt4.RapidCommit:
 		return "is sent to clients that are bound at once: set rapid-commit"
-	case 81:
+	case opt4.FQDN:
 		return "is set by the server for clients that sent it"
-	case 82, 118:
+	case opt4.RelayInfo, opt4.SubnetSelection:
 		return "belongs to the relay agent and is returned unchanged"
-	case 90, opt4.NonceCapable:
+	case opt4.Authentication, opt4.NonceCapable:
 		return "is set by the server for clients that support FORCERENEW; add forcerenew-nonce-capable to " +
 			"never-send to suppress options 90 and 145"
 	}

@@ -131,9 +131,13 @@ func (v *validator) poolInPrefix(path string, r AddrRange, p netip.Prefix) {
 	}
 }
 
+// AddToExclude is the remedy for an address that a pool must not assign. A caller that cannot exclude
+// addresses replaces it with another remedy.
+const AddToExclude = "add it to exclude"
+
 // neighbours checks that no pool would assign the address of a relay agent or router of the subnet.
 func (v *validator) neighbours(path string, s *Subnet, inner *Effective) {
-	const inPool = "%s lies in pools[%d] and would be assigned to a client: add it to exclude"
+	const inPool = "%s lies in pools[%d] and would be assigned to a client: " + AddToExclude
 	for i, a := range s.Relays {
 		if j, ok := s.givenBy(a); ok {
 			v.problem(path+".relays["+strconv.Itoa(i)+"]", inPool, a, j)
@@ -146,7 +150,7 @@ func (v *validator) neighbours(path string, s *Subnet, inner *Effective) {
 			v.problem(path+".options.routers", inPool, a, j)
 		} else if ok {
 			v.problem(path+".pools["+strconv.Itoa(j)+"].range",
-				"%s is a router of the subnet and would be assigned to a client: add it to exclude", a)
+				"%s is a router of the subnet and would be assigned to a client: "+AddToExclude, a)
 		}
 	}
 	for i := range s.Pools {

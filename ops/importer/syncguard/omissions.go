@@ -108,7 +108,7 @@ func (r *Run) Warnings() []Refusal {
 		if r.After.LeftOut[h.key()] == harmless {
 			out = append(out, warning)
 		} else if r.acceptsByCount() {
-			warning.Text += " (it counts as accepted, because the previous release has stored only the number of " +
+			warning.Text += " (it counts as accepted, because release 1.1.0 has stored only the number of " +
 				"such hosts)"
 			out = append(out, warning)
 		}

@@ -352,7 +352,7 @@ func (d *subnetDraft) errFields(problems []configfile.Problem) error {
 			field = fieldKeys[i].field
 		}
 		if d.part.Pool != configfile.Whole { // The request for a pool has no field for exclusions.
-			p.Text = strings.Replace(p.Text, "client: add it to exclude", "client: leave it out of the pool", 1)
+			p.Text = strings.Replace(p.Text, config.AddToExclude, "leave it out of the pool", 1)
 		}
 		bad.FieldViolations = append(bad.FieldViolations, &errdetails.BadRequest_FieldViolation{
 			Field: field, Description: p.Text,

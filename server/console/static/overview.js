@@ -183,7 +183,7 @@ function verdictOf(status, totals, alarms) {
       "Create the first under Settings.",
     ];
   }
-  const steady = status.quorum_steady; // A screen reader repeats each change.
+  const steady = status.quorum_steady ?? margin; // A screen reader repeats each change.
   const tone = quorumClass(status) === "good" ? null : "warn";
   const cluster = el("span", { class: tone }, `The cluster ${steady}. ${running}`);
   if (!totals || !alarms) return ["plain", "Counting the devices…", cluster];

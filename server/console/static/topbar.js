@@ -43,7 +43,7 @@ export function keepTopBar(left, { expired, loginChanged, rightsChanged }) {
     cluster.status = status;
     followMembers();
     margin.className = quorumClass(status);
-    write(margin, status.quorum_brief);
+    write(margin, status.quorum_brief ?? status.quorum_margin); // Release 1.2.0 has only the whole text.
     document.body.classList.toggle("no-quorum", !status.has_quorum);
     showNotice(...noticeOf(status));
     enter(status.has_quorum ? "quorum" : "no quorum");
