@@ -310,6 +310,7 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 		AckedTime: l.AckedTime,
 		Known:     len(k.leases) > 0,
 		Left:      left,
+		Returned:  c.s.returns(&k.lease, &l),
 		Repeated:  !c.s.before(feature.SingleEvents) && sameGrant(&k.lease, &l),
 	}
 }

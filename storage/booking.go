@@ -190,9 +190,16 @@ func (s *State) extend(c Extend) Result {
 	l.Class, l.XID = q.reservedClass(), exchange(e, c.XID)
 	l.Reserved = s.marksReserved(t)
 	s.stateTerms(sub, &l)
+	old := l
 	s.raise(&l, span, t.pool)
 	s.leases.Put(l)
-	return Result{Lease: l, AckedTime: l.AckedTime, Known: true}
+	return Result{Lease: l, AckedTime: l.AckedTime, Known: true, Returned: s.returns(&old, &l)}
+}
+
+// returns reports whether next continues the bound lease old after the end of its booking.
+func (s *State) returns(old, next *lease.Lease) bool {
+	return old.Status == lease.Bound && old.Booked <= s.clock && next.Booked > s.clock &&
+		next.Start != s.clock && !s.before(feature.ReturnEvents)
 }
 
 // exchange returns the transaction ID to store in a lease: xid, or 0 if clients get no nonce with their ACK.

@@ -407,6 +407,9 @@ type Result struct {
 	// Imported is set if a TakeLease has stored or extended a running lease, and so is an event. It stays on
 	// this node.
 	Imported bool
+	// Returned is set if a Bind or an Extend has booked a lease again whose booking had ended. Its tenure may go
+	// on, but readers of events have seen it expire. The field stays on this node.
+	Returned bool
 }
 
 // Refusal is the reason why a command was not carried out. It is a committed result, not an error.

@@ -217,6 +217,7 @@ func TestCodec_ResultTravelsWhole(t *testing.T) {
 	r.Here, r.Cleared, r.Left = false, nil, nil // These stay on the applying node, for its journal only.
 	r.Repeated = false
 	r.Imported = false
+	r.Returned = false
 	for _, want := range []storage.Result{{}, r} {
 		b, err := logcodec.EncodeResult(want)
 		if err != nil {

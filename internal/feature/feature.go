@@ -246,4 +246,6 @@ const (
 	// Minorities lets any running nodes take over. Earlier releases would follow such survivors with their own
 	// logs.
 	Minorities = 12
+	// ReturnEvents reports a client as bound, not as renewed, if its booking had ended.
+	ReturnEvents = 12
 )

@@ -104,14 +104,14 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 			}
 		case storage.Bind:
 			if !r.Repeated {
-				body = appendEvent(body, boundOrRenewed(l, clock), l, r.AckedTime, "")
+				body = appendEvent(body, boundOrRenewed(l.Start == clock || r.Returned), l, r.AckedTime, "")
 			}
 			for j := range r.Left {
 				body = appendEvent(body, Released, &r.Left[j], 0, "")
 			}
 		case storage.Extend:
 			if c.Booted == 0 {
-				body = appendEvent(body, Renewed, l, r.AckedTime, "")
+				body = appendEvent(body, boundOrRenewed(r.Returned), l, r.AckedTime, "")
 			}
 		case storage.Release:
 			if fresh {
@@ -216,8 +216,8 @@ func appendReservation(body []byte, c *storage.ReservationChange, r *storage.Res
 	return appendEvent(body, what, &l, 0, author)
 }
 
-func boundOrRenewed(l *lease.Lease, clock lease.Instant) EventKind {
-	if l.Start == clock {
+func boundOrRenewed(isNew bool) EventKind {
+	if isNew {
 		return Bound
 	}
 	return Renewed

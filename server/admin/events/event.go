@@ -250,9 +250,8 @@ func (f *subscriber) keepAlive() error {
 	return f.sendPosition()
 }
 
-// sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
-// a scan gets all events of that scan again. A node that is not current skips the scan and keeps the caller's
-// position, because other nodes may have extended the bookings.
+// sendExpired periodically sends events for leases whose booking has ended. A node that is not current
+// skips the scan and keeps the caller's position, because other nodes may have extended the bookings.
 func (f *subscriber) sendExpired() error {
 	now := f.now().expired
 	if time.Now().Before(f.lapsesAt) || now <= f.at.expired || !f.wants(adminv1.EventKind_EVENT_KIND_LEASE) {
@@ -267,18 +266,9 @@ func (f *subscriber) sendExpired() error {
 		return err
 	}
 	began := time.Now()
-	told := false
-	for l := range f.lapsed(ctx, &f.filter, f.at.expired, now) {
-		entry := f.expired(&l)
-		if f.fits(&entry) {
-			if err := f.sendEntry(entry); err != nil {
-				return err
-			}
-			told = true
-		}
-	}
-	if ctx.Err() != nil {
-		return ctx.Err()
+	told, err := f.sendInOrder(f.lapsed(ctx, &f.filter, f.at.expired, now))
+	if err != nil {
+		return err
 	}
 	f.at.expired = now
 	f.lapsesAt = time.Now().Add(max(lapseRest, lapseShare*time.Since(began)))
@@ -286,6 +276,42 @@ func (f *subscriber) sendExpired() error {
 		return f.sendPosition()
 	}
 	return nil
+}
+
+// sendInOrder sends the expiries of leases by their time, and moves the caller's position with each second.
+// It sorts only times and addresses, because a million leases may have expired.
+func (f *subscriber) sendInOrder(leases iter.Seq[lease.Lease]) (told bool, err error) {
+	type expiry struct {
+		at      lease.Instant
+		address netip.Addr
+	}
+	var all []expiry
+	for l := range leases {
+		if f.fits(new(f.expired(&l))) {
+			all = append(all, expiry{l.Booked, l.Addr})
+		}
+	}
+	if err := f.stream.Context().Err(); err != nil { // The scan is incomplete.
+		return false, err
+	}
+	slices.SortFunc(all, func(a, b expiry) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), a.address.Compare(b.address))
+	})
+	for i, e := range all {
+		if i+1 == len(all) || all[i+1].at > e.at {
+			f.at.expired = e.at
+		}
+		var l lease.Lease
+		f.Cluster.Read(func(v storage.View) { l, _ = v.Lease(e.address) })
+		if l.Status != lease.Bound || l.Booked != e.at { // The journal has the event that has changed it since.
+			continue
+		}
+		if err := f.sendEntry(f.expired(&l)); err != nil {
+			return told, err
+		}
+		told = true
+	}
+	return told, nil
 }
 
 // lapsed returns the bound leases whose booking ended in the interval (after, until].
