@@ -166,6 +166,9 @@ func (s *eventScript) run(inv *invocation.Invocation, c *cobra.Command, e *admin
 	if err != nil && ctx.Err() != nil {
 		return errors.New("killed, because it ran longer than --timeout")
 	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: check the program after #!, and that the lines do not end in CR LF", err)
+	}
 	return err
 }
 

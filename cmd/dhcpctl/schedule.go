@@ -3,12 +3,15 @@ package main
 import (
 	"fmt"
 	"strconv"
+	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/units"
 	"port67/cmd/internal/cli"
+	"port67/storage/backup"
 )
 
 // The names of the systemd units for scheduled backups.
@@ -40,6 +43,12 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 			if _, err := s.request(c); err != nil {
 				return err
 			}
+			if err := s.checkForSchedule(c); err != nil {
+				return err
+			}
+			if strings.ContainsFunc(at, unicode.IsControl) {
+				return cli.Usagef(c, "--at %q: write one line, such as daily or 03:30", at)
+			}
 			if keep < 1 {
 				return cli.Usagef(c, "--keep %d: must be at least 1", keep)
 			}
@@ -56,6 +65,18 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 	c.Flags().StringVar(&at, "at", "daily",
 		"when to create a full backup, in the format of OnCalendar= in systemd.timer(5)")
 	return units.Command(inv, c)
+}
+
+// checkForSchedule refuses the values with which no later run could succeed. It does not repeat a wrong
+// recipient, because that may be a private key.
+func (s *encryptionFlags) checkForSchedule(c *cobra.Command) error {
+	if _, err := backup.Recipients(s.recipients); err != nil && len(s.recipients) > 0 {
+		return cli.Usagef(c, "--recipient: not an age public key (age1…); create one with age-keygen")
+	}
+	if s.passphrase == "" {
+		return nil
+	}
+	return units.CheckFile(s.passphrase)
 }
 
 // backupUnits returns the units for full backups. If there are recipients, it adds the units for incremental
@@ -90,6 +111,7 @@ func backupUnits(inv *invocation.Invocation, c *cobra.Command, s *encryptionFlag
 		Timers:  []string{backupTimer},
 	}
 	if err != nil || len(s.recipients) == 0 {
+		schedule.Obsolete = []string{changesTimer, changesService}
 		return schedule, err
 	}
 	changes, err := create("--incremental").Format("")

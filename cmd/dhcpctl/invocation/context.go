@@ -112,21 +112,19 @@ type Flag struct {
 	IsPath      bool
 }
 
-// ConnectionFlags returns the flags with which another run connects like c, without the environment. It omits
-// the settings from a context, so that the other run reads their current values.
+// ConnectionFlags returns the flags with which another run connects like c, without the environment. It names
+// a context instead of its settings, so that the other run reads their current values.
 func (inv *Invocation) ConnectionFlags(c *cobra.Command) (flags []Flag, err error) {
 	if err := inv.chooseLink(c); err != nil {
 		return nil, err
 	}
 	l := inv.Link
 	named := c.Flags().Changed("context")
-	context := inv.ContextName
-	nodeInEnvironment := inv.Getenv("DHCPCTL_SOCKET") != "" || inv.Getenv("DHCPCTL_SERVER") != ""
-	if !named && !c.Flags().Changed("socket") && !nodeInEnvironment {
-		context = inv.Getenv("PORT67_CONTEXT")
-	}
-	if context != "" {
-		flags = append(flags, Flag{Name: "context", Value: context})
+	switch {
+	case l.context != "":
+		flags = append(flags, Flag{Name: "context", Value: l.context})
+	case len(l.Servers) == 0: // A later default context must not lead the other run to another cluster.
+		flags = append(flags, Flag{"socket", l.Socket, true})
 	}
 	remote := len(l.Servers) > 0
 	for _, f := range []struct {
@@ -134,7 +132,6 @@ func (inv *Invocation) ConnectionFlags(c *cobra.Command) (flags []Flag, err erro
 		variable string
 		applies  bool
 	}{
-		{Flag{"socket", l.Socket, true}, "DHCPCTL_SOCKET", !remote},
 		{Flag{"server", strings.Join(l.Servers, ","), false}, "DHCPCTL_SERVER", remote},
 		{Flag{"ca", l.CA, true}, "DHCPCTL_CA", remote},
 		{Flag{"cert", l.Cert, true}, "DHCPCTL_CERT", remote && l.Token == ""},

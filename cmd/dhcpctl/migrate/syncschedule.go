@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,8 +45,8 @@ func scheduleCommand(inv *invocation.Invocation, j *syncJob, c *cobra.Command) {
 			return err
 		}
 		for _, file := range slices.Concat(args, j.hosts, j.duids, []string{j.run.Site}) {
-			if _, err := os.Stat(file); err != nil {
-				return withRemedy(err, "create the file first, or correct its name")
+			if err := units.CheckFile(file); err != nil {
+				return err
 			}
 		}
 		schedule, err := j.dropIns(inv, c, args)

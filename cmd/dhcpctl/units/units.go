@@ -4,7 +4,9 @@
 package units
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -28,6 +30,8 @@ type Schedule struct {
 	Service string   // the service that the user starts once
 	Purpose string   // of that start
 	Timers  []string // the timers that the user enables
+	// Obsolete names the units that an earlier command may have written, and that must not run any longer.
+	Obsolete []string
 }
 
 // Command completes a command that calls Write.
@@ -59,7 +63,7 @@ func (s *Schedule) Write(inv *invocation.Invocation, c *cobra.Command) error {
 	})
 }
 
-// save creates the folder of the service, and writes the files into dir.
+// save creates the folder of the service, writes the files into dir, and removes the obsolete units.
 func (s *Schedule) save(dir string) error {
 	if s.Folder != "" {
 		if err := os.MkdirAll(s.Folder, 0o700); err != nil {
@@ -74,6 +78,25 @@ func (s *Schedule) save(dir string) error {
 		if err := atomicfile.Write(path, []byte(f.Text), atomicfile.Options{Mode: 0o644}); err != nil {
 			return err
 		}
+	}
+	for _, name := range s.Obsolete {
+		for _, path := range []string{filepath.Join(dir, "timers.target.wants", name), filepath.Join(dir, name)} {
+			if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// CheckFile returns an error unless path names a file that a service can read again and again.
+func CheckFile(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return fmt.Errorf("%w: create the file first, or correct its name", err)
+	}
+	if !info.Mode().IsRegular() || strings.HasPrefix(path, "/dev/fd/") || path == "/dev/stdin" {
+		return fmt.Errorf("%s: a service cannot read a folder, a pipe or standard input: name a file", path)
 	}
 	return nil
 }
