@@ -16,13 +16,13 @@ type foreignServer struct {
 // structuredServers have files in JSON or XML, which no other server could read.
 var structuredServers = []foreignServer{
 	{"Kea", "kea", regexp.MustCompile(`^\s*[\[{](?s:.*)"Dhcp[46]"\s*:`)},
-	{"a Windows DHCP server", "microsoft", regexp.MustCompile(`(?i)^\s*<(?s:.*)<DHCPServer\b`)},
+	{"a Windows DHCP server", "microsoft", regexp.MustCompile(`(?i)^\s*(?:<(?s:.*))?<DHCPServer\b`)},
 }
 
 // foreignServers adds the servers whose files can only be guessed from a typical line.
 var foreignServers = slices.Concat(structuredServers, []foreignServer{
 	{"ISC dhcpd", "isc", regexp.MustCompile(`(?m)^\s*(?:` +
-		`subnet\s+\S+\s+netmask\s|` +
+		`subnet\s+\S+\s+netmask\s|subnet6\s+\S+/\d|` +
 		`(?:shared-network|host|group|class|pool)\b[^:;{]*\{|` +
 		`include\s+"[^"]*"\s*;|` +
 		`option\s+[\w.-]+\s+[^;]*;|` +

@@ -18,6 +18,8 @@ func TestForeign(t *testing.T) {
 		"include \"/etc/dhcp/subnets.conf\";\n":                              isc,
 		"<?xml version=\"1.0\"?>\n<DHCPServer xmlns=\"x\">":                  windows,
 		"# dnsmasq\n\ndomain-needed\ndhcp-range=10.67.1.10,10.67.1.99,12h\n": dnsmasq,
+		"<DHCPServer><IPv4>":                                                 windows,
+		"subnet6 2001:db8::/64\n{\n}":                                        isc,
 		"interface=eth0\n":                                                   dnsmasq,
 
 		"subnets:\n  - prefix: 10.67.0.0/16\n": "",
