@@ -211,7 +211,7 @@ func (n *Node) loadIdentity(o Options) error {
 	n.loadFormer(o, identity)
 	n.loadAddresses(o.connect(n.former.Knocking(identity.Dial)))
 	n.dialer.TCP = o.dial
-	n.peers = newPeers(n.id, n.dialer.Dial, n.members.Addr, n.leader)
+	n.peers = newPeers(n.id, n.dialNoticingStrangers, n.members.Addr, n.leader)
 	n.peers.onHandled, n.peers.onConnected, n.peers.hasHeard = o.OnHandled, o.OnConnected, o.HasHeard
 	n.restarts.program = o.Program
 	n.peers.load, n.peers.onLoad, n.peers.lastSeen, n.peers.alarms = o.Load, o.OnLoad, o.LastMessages, o.Alarms

@@ -3,9 +3,11 @@ package cluster
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
 
 	"port67/cluster/takeover"
+	"port67/cluster/trust"
 	"port67/internal/feature"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -44,6 +46,18 @@ func (n *Node) removedBy(id storage.NodeID) {
 	} else {
 		n.rejoiner.membershipEnded()
 	}
+}
+
+// dialNoticingStrangers connects to a member, and notes if an unknown member runs at its address. That
+// member may not know this node either, and then never calls.
+func (n *Node) dialNoticingStrangers(ctx context.Context, addr, id, proto string) (net.Conn, error) {
+	conn, err := n.dialer.Dial(ctx, addr, id, proto)
+	if other, ok := errors.AsType[*trust.OtherNodeError](err); ok {
+		if _, known := n.members.Get(storage.NodeID(other.Got.Name)); !known {
+			n.taker.NoteStranger(storage.NodeID(other.Got.Name))
+		}
+	}
+	return conn, err
 }
 
 // knownLevel returns the feature level. A node that has just started knows it only from its folder.

@@ -32,7 +32,7 @@ func (t *Taker) isUnsure(absent []string) bool {
 	return old != nil && !slices.Equal(old.GetAbsent(), absent) && (!t.Alone() || t.running())
 }
 
-// NoteStranger records that a node has called that has a valid certificate, but is not known as a member.
+// NoteStranger records that a node is running that has a valid certificate, but is not known as a member.
 func (t *Taker) NoteStranger(id storage.NodeID) {
 	t.stranger.Store(&sighting{id: id, heard: time.Now()})
 }

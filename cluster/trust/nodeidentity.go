@@ -268,6 +268,16 @@ func (k *NodeIdentity) server(admit func(Identity, string) error) *tls.Config {
 	return first
 }
 
+// OtherNodeError means that another node of the cluster runs at the address of the node that was called.
+type OtherNodeError struct {
+	Got  Identity
+	Want string
+}
+
+func (e *OtherNodeError) Error() string {
+	return fmt.Sprintf("%s answered instead of node %s", e.Got, e.Want)
+}
+
 // client returns the configuration for calling node want (a UUID; empty: any node) with proto.
 func (k *NodeIdentity) client(want, proto string) *tls.Config {
 	return &tls.Config{
@@ -287,7 +297,7 @@ func (k *NodeIdentity) client(want, proto string) *tls.Config {
 			case id.Role != RoleNode:
 				return fmt.Errorf("%s: role %q is not the role of a node", id, id.Role)
 			case want != "" && id.Name != want:
-				return fmt.Errorf("%s answered instead of node %s", id, want)
+				return &OtherNodeError{Got: id, Want: want}
 			case s.NegotiatedProtocol != proto:
 				return fmt.Errorf("%s does not support the protocol %s", id, proto)
 			}

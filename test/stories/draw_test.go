@@ -21,6 +21,7 @@ type author struct {
 	office      time.Duration // the longest lease in the office
 	arbiter     bool
 	unfinalized bool
+	rejoined    []string // the nodes that have become new members of a minority in this episode
 }
 
 func draw(seed uint64) string {

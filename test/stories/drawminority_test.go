@@ -39,6 +39,7 @@ func drawMinority(seed uint64) string {
 
 // minority draws one outage, from the failure to open pools on all nodes.
 func (a *author) minority(witness bool) {
+	a.rejoined = nil
 	size := 1
 	if len(a.nodes) == 5 && !a.oneIn(3) {
 		size = 2
@@ -137,6 +138,7 @@ func (a *author) loseMajority(here, there []string) {
 			a.say("take-over", here[0])
 			a.say("mend")
 			a.say("start", here[1])
+			a.rejoined = here[1:]
 			a.wait(6*time.Second, 8*time.Second)
 		} else if a.oneIn(3) {
 			a.say("take-over", here[0])
@@ -167,6 +169,9 @@ func (a *author) continueAlone(here []string) {
 // meet connects two sides with a quorum, and lets clients reach all nodes when one side is left.
 func (a *author) meet() {
 	a.say("reconnect")
+	if len(a.rejoined) > 0 { // The other side does not know these members (design/rooms.md#a-minority).
+		a.say("follow-advice", a.rejoined...)
+	}
 	a.say("settle")
 	a.say("mend")
 	a.wait(3*time.Second, 3*time.Second)

@@ -35,15 +35,32 @@ func (m *machine) askTakeOver() error {
 // hasTakenOver reports whether a process serves in the recovery of a take-over.
 func hasTakenOver(p *process) bool { return p != nil && p.Cluster().InTouch() && p.m.recovers() }
 
+// joinByHand ends the advice of a node that a running member does not know.
+const joinByHand = "move its data aside, and join with the token"
+
+// followAdvice replaces the node if its status says so, and otherwise does nothing.
+func (m *machine) followAdvice() error {
+	isAdvised := func() bool {
+		p := m.running.Load()
+		return p != nil && strings.Contains(p.Cluster().Status().Obstacle, joinByHand)
+	}
+	if !m.w.happens(15*time.Second, isAdvised) {
+		return nil
+	}
+	if err := errors.Join(m.remove(), m.wipe()); err != nil {
+		return err
+	}
+	return m.join()
+}
+
 // expectStranger requires that the node refuses a take-over, and that its status says the same.
 func (m *machine) expectStranger() error {
-	const advice = "move its data aside, and join with the token"
 	for range 5 {
 		p := m.running.Load()
 		_, err := p.Cluster().TakeOver(context.Background(), redundancy.TakeOverRequest{ValidateOnly: true})
 		obstacle := p.Cluster().Status().Obstacle
-		if !strings.Contains(fmt.Sprint(err), advice) || !strings.Contains(obstacle, advice) {
-			return fmt.Errorf("got the error %q and the obstacle %q, want %q in both", fmt.Sprint(err), obstacle, advice)
+		if !strings.Contains(fmt.Sprint(err), joinByHand) || !strings.Contains(obstacle, joinByHand) {
+			return fmt.Errorf("got the error %q and the obstacle %q, want %q in both", fmt.Sprint(err), obstacle, joinByHand)
 		}
 		pass(time.Second)
 	}

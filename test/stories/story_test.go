@@ -169,6 +169,7 @@ var machineSteps = map[string]func(*machine) error{
 	"recovers":         (*machine).expectRecovery,
 	"ask-take-over":    (*machine).askTakeOver,
 	"refuses":          (*machine).expectStranger,
+	"follow-advice":    (*machine).followAdvice,
 	"open-pools":       (*machine).openPools,
 	"opens":            (*machine).awaitOpenPool,
 	"counts-members":   (*machine).expectMembersOnce,
