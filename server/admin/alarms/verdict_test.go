@@ -45,7 +45,7 @@ func TestMarginWith_ShortForms(t *testing.T) {
 	}{
 		{
 			membership.Status{Leader: "1", Arbiter: membership.Arbiter{Ready: true, Checked: 4 * time.Second}},
-			Margin{either, either + " (arbiter checked 4s ago)" + noticed, either + noticed},
+			Margin{either, either + " (arbiter checked 4 s ago)" + noticed, either + noticed},
 		},
 		{
 			membership.Status{LeaderOfOthers: "1", Members: members},
