@@ -154,8 +154,8 @@ func TestEmergency_Systemd(t *testing.T) {
 	o.types(o.page("take-over"))
 	o.types(o.sees(showFile(t, "docs/operations/emergency.md"), "`(dhcpctl cluster recovery confirm .*?)`"))
 	intact(before)
-	second.rejoinsByItself(o, 2)
-	third.rejoinsByItself(o, 3)
+	second.rejoinsByItself(2)
+	third.rejoinsByItself(3)
 	intact(before)
 	r.must(errors.Join(second.node.Kill(), third.node.Kill()))
 

@@ -100,7 +100,7 @@ func TestEmergency_PowerCut(t *testing.T) {
 	n2.types(n2.finds(said, `as root on a node, run (.*)`))
 
 	// The machine of n3 starts again, and n1 is replaced.
-	n3.rejoinsByItself(n2, 2)
+	n3.rejoinsByItself(2)
 	r.renewAll(crowd, before)
 	n2.types("dhcpctl cluster remove n1")
 	n1.joins(n2.types("dhcpctl cluster token"))

@@ -30,11 +30,11 @@ func (r *rig) getNothing(when string) {
 const takeOverAdvice = `switch the absent machines off, and run: (dhcpctl cluster take-over)`
 
 // rejoinsByItself starts a node whose leases the cluster lacks, and waits until it votes as a new member.
-func (o operator) rejoinsByItself(serving operator, voters int) {
+func (o operator) rejoinsByItself(voters int) {
 	o.t.Helper()
 	o.must(o.node.Start())
 	o.sees("ls "+o.node.Data(), `set-aside-`)
-	o.must(o.WaitVoters(o.t.Context(), serving.node.Index, voters))
+	o.must(o.WaitVoters(o.t.Context(), o.node.Index, voters))
 }
 
 // Both machines fail, and one returns from an image.
@@ -58,7 +58,7 @@ func TestEmergency_TakeOverFromAnImage(t *testing.T) {
 	n1.finds(said, `new clients get none from .* for (\d+h\d+m|\d+m)`)
 	r.getNothing("after the take-over")
 	r.renewAll(crowd, before)
-	n2.rejoinsByItself(n1, 2)
+	n2.rejoinsByItself(2)
 }
 
 // The line is cut, and n1 serves alone until it fails. n2 has heard its clients.
@@ -73,7 +73,7 @@ func TestEmergency_SecondTakeOver(t *testing.T) {
 	<-time.After(2 * time.Second)
 	n2.finds(n2.types(n2.sees("dhcpctl cluster status", takeOverAdvice)), `have (served) clients without it`)
 	r.getNothing("after the second take-over")
-	n1.rejoinsByItself(n2, 2)
+	n1.rejoinsByItself(2)
 }
 
 // Two machines lose power, the third restores and ends the recovery, and the power returns.
@@ -125,7 +125,7 @@ func TestEmergency_UnknownMembers(t *testing.T) {
 	n1, n2, n3, n4 := r.at(1), r.at(2), r.at(3), r.at(4)
 	r.must(errors.Join(n1.node.Kill(), n2.node.Kill()))
 	n3.types(n3.sees("dhcpctl status", takeOverAdvice))
-	n1.rejoinsByItself(n3, 2)
+	n1.rejoinsByItself(2)
 	n4.joins(n3.types("dhcpctl cluster token"))
 	r.must(r.WaitVoters(t.Context(), 1, 3))
 	r.must(errors.Join(n3.node.Kill(), n2.node.Start()))

@@ -33,3 +33,6 @@
 - why: The host of the clients answers for most of the subnet, so its answers keep no address from a client.
   questions: ['sh sh offer.sh 70 # after the deletion']
   right: {/out/1: 10.67.1.19}
+- why: The former names of failure_tolerance and rebuild_commands are removed.
+  questions: [dhcpctl status -o json, dhcpctl cluster status -o json, GET /v1/cluster]
+  right: {/out/losses_bearable: (absent), /out/way_back: (absent)}
