@@ -15,8 +15,8 @@ import { table } from "./table.js";
  * @property {string} revision
  * @property {string} base_revision
  * @property {{kind: string, path: string, text: string}[]} changes
- * @property {{path: string, text: string, author: string, revision: string, outside_file?: boolean}[]}
- *   overwritten
+ * @property {{kind: string, path: string, text: string, author: string, revision: string,
+ *   outside_file?: boolean}[]} overwritten
  * @property {string[]} warnings
  * @property {string[]} [conflicts]
  * @property {{lease: {address: string, device_name: string, hardware_address: string}, reason: string}[]}
