@@ -65,7 +65,7 @@ func (c *chooser) recognised(a netip.Addr) Sender {
 			return s
 		}
 		holder, key = to, held.Transaction.Key
-	} else if l, ok := c.view.Lease(a); ok && l.StatusAt(c.view.Clock()) == lease.Offered &&
+	} else if l, ok := c.leaseAt(a); ok && l.StatusAt(c.view.Clock()) == lease.Offered &&
 		l.Has(s.query.HType, string(s.query.Hardware())) {
 		key = l.Client
 	}
@@ -91,7 +91,7 @@ func (c *chooser) asHolderOf(a netip.Addr) Sender {
 	if !s.Key.IsHardware() {
 		return s
 	}
-	l, _ := c.view.Lease(a)
+	l, _ := c.leaseAt(a)
 	isRunning := l.StatusAt(c.view.Clock()) == lease.Bound && l.Restored != lease.Uncertain
 	if !isRunning || l.Client.IsHardware() || l.Varies || l.Hardware() != s.Key {
 		return s

@@ -154,7 +154,7 @@ func (c *chooser) firm(a netip.Addr) (bool, lease.Seconds) {
 		return false, 0
 	}
 	_, reserved := s.ReservationAt(a)
-	l, _ := c.view.Lease(a)
+	l, _ := c.leaseAt(a)
 	booked := isBooked(&l, s, c.view.Clock())
 	if booked && l.Status == lease.Bound {
 		_, known := c.reservation(c.place.link)
@@ -181,7 +181,7 @@ func IsBookedForOther(v storage.View, a netip.Addr, k lease.Key) bool {
 // followsBOOTP reports whether keep-expiry gives at most the usual lease time for a, because its lease began
 // with BOOTP.
 func (c *chooser) followsBOOTP(a netip.Addr) bool {
-	l, _ := c.view.Lease(a)
+	l, _ := c.leaseAt(a)
 	return l.BOOTP && c.view.Level() >= feature.Ceilings
 }
 

@@ -72,7 +72,7 @@ func (s *Sender) Boots() bool {
 
 // renames reports whether a renewal goes through the log because it changes the client's name (RFC 4702 §4).
 func (c *chooser) renames(client *storage.Client) bool {
-	if l, _ := c.view.Lease(c.named); l.Moved && c.Boots() && client.Hostname == l.Hostname && !client.Unnamed {
+	if l, _ := c.leaseAt(c.named); l.Moved && c.Boots() && client.Hostname == l.Hostname && !client.Unnamed {
 		return false // The client gets its name back after the reply.
 	}
 	changes, due := names.Renamed(c.view, client, c.named, c.self.Upper)
@@ -142,7 +142,7 @@ func (c *chooser) knownName() string {
 		}
 	}
 	hw := string(c.query.Hardware())
-	l, ok := c.view.Lease(c.named)
+	l, ok := c.leaseAt(c.named)
 	if ok && l.Hostname != "" && hw != "" && l.HType == c.query.HType && l.CHAddr == hw {
 		last = l
 	}

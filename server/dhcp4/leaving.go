@@ -54,7 +54,7 @@ func (c *chooser) onHold(a netip.Addr) bool {
 // log. Unknown and expired leases are left to the log, because this node may lag and the address may have
 // been reassigned since. A client with a reservation may hold a under another of its keys.
 func (c *chooser) heldByOther(a netip.Addr) bool {
-	l, ok := c.view.Lease(a)
+	l, ok := c.leaseAt(a)
 	if !ok || c.owns(&l) || l.FreeFrom() <= dhcp.Present(c.view, c.self.Upper, c.self.Anchored) {
 		return false
 	}

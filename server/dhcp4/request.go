@@ -159,13 +159,13 @@ func (c *chooser) news() bool {
 	if info == "" && c.nonces == nil {
 		return false
 	}
-	l, ok := c.view.Lease(c.named)
+	l, ok := c.leaseAt(c.named)
 	return ok && (info != "" && l.RelayInfo != info || c.nonces != nil && l.XID != c.query.XID)
 }
 
 // holds reports whether the last lease of a is the client's.
 func (c *chooser) holds(a netip.Addr) bool {
-	l, ok := c.view.Lease(a)
+	l, ok := c.leaseAt(a)
 	return ok && c.owns(&l)
 }
 

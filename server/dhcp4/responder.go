@@ -21,7 +21,7 @@ func (c *chooser) renewedTime() lease.Seconds {
 	if c.query.Type != Request || !unicast(c.query.CIAddr) {
 		return 0
 	}
-	if l, ok := c.view.Lease(c.query.CIAddr); ok {
+	if l, ok := c.leaseAt(c.query.CIAddr); ok {
 		return l.AckedTime
 	}
 	return 0

@@ -106,7 +106,7 @@ func (c *chooser) choose(client *storage.Client, wish netip.Addr, taken *lease.S
 // mayBeClone reports whether a, which is suitable for the client, is a pool address that its identifier has
 // on another card, and may be pinged.
 func (c *chooser) mayBeClone(client *storage.Client, a netip.Addr) bool {
-	l, _ := c.view.Lease(a)
+	l, _ := c.leaseAt(a)
 	if l.Client != client.Key || l.Status != lease.Bound || !pinned.CardsDiffer(l.CHAddr, client.CHAddr) {
 		return false
 	}
@@ -207,7 +207,7 @@ func address(n uint32) netip.Addr {
 
 // mayLeaveOffer reports whether the log has only offered a, and can offer another address instead.
 func (c *chooser) mayLeaveOffer(a netip.Addr) bool {
-	l, _ := c.view.Lease(a)
+	l, _ := c.leaseAt(a)
 	return l.Status == lease.Offered && c.view.Level() >= feature.HeldMoves
 }
 
@@ -231,7 +231,7 @@ func (c *chooser) spareOr(first choice, client *storage.Client, wish netip.Addr,
 		}
 		// The client's own address takes precedence over a wish, and thus over every spare.
 		b, _ := c.view.Suitable(*client, c.Path.Link, spare, own, taken)
-		l, known := c.view.Lease(a)
+		l, known := c.leaseAt(a)
 		switch {
 		case b == spare:
 			return choice{addr: spare}
