@@ -274,6 +274,7 @@ type OtherNodeError struct {
 	Want string
 }
 
+// Error names both nodes.
 func (e *OtherNodeError) Error() string {
 	return fmt.Sprintf("%s answered instead of node %s", e.Got, e.Want)
 }
