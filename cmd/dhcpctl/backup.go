@@ -54,8 +54,12 @@ func (s *encryptionFlags) flags(c *cobra.Command) {
 		"encrypt with the passphrase in the first line of this file")
 }
 
-// request builds the request for a backup. The passphrase is not sent to the node.
+// request builds the request for a backup. The node gets neither the passphrase nor a wrong recipient, which
+// may be a private key.
 func (s *encryptionFlags) request(c *cobra.Command) (*adminv1.CreateBackupRequest, error) {
+	if _, err := backup.Recipients(s.recipients); err != nil && len(s.recipients) > 0 {
+		return nil, cli.Usagef(c, "--%v", err)
+	}
 	req := &adminv1.CreateBackupRequest{Recipients: slices.Clone(s.recipients)}
 	if s.passphrase == "" {
 		if len(s.recipients) == 0 {

@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -69,5 +70,44 @@ func TestBackupCreate_StartsOver(t *testing.T) {
 		if code != c.code || !strings.Contains(said.String(), c.says) || strings.Contains(said.String(), "rpc error") {
 			t.Errorf("%v after another, want %s; exit code %d:\n%s", c.old, c.name, code, said.String())
 		}
+	}
+}
+
+// A private key in place of a recipient leaves neither the machine nor the process.
+func TestBackup_PrivateKeyAsRecipient(t *testing.T) {
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	for _, command := range [][]string{
+		{"backup", "create", filepath.Join(dir, "a.backup")},
+		{"backup", "schedule", "--dry-run"},
+	} {
+		var said bytes.Buffer
+		flags := []string{"--socket", filepath.Join(dir, "none.sock"), "--recipient", identity.String()}
+		code := run(slices.Concat(command, flags),
+			invocation.Terminal{In: &said, Out: &said, Err: &said, Getenv: func(string) string { return "" }})
+		if code != invocation.ExitUsage || strings.Contains(said.String(), identity.String()) {
+			t.Errorf("%v: exit code %d and %q, want a usage error without the key", command, code, said.String())
+		}
+	}
+}
+
+func TestBackupSchedule_NamesRemovedUnits(t *testing.T) {
+	dir := t.TempDir()
+	passphrase := filepath.Join(dir, "passphrase")
+	obsolete := filepath.Join(dir, changesTimer)
+	for _, path := range []string{passphrase, obsolete} {
+		if err := os.WriteFile(path, []byte("correct horse battery\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var said bytes.Buffer
+	code := run([]string{"backup", "schedule", "--dry-run", "--units", dir, "--passphrase-file", passphrase},
+		invocation.Terminal{In: &said, Out: &said, Err: &said, Getenv: func(string) string { return "" }})
+	if code != invocation.ExitDone || !strings.Contains(said.String(), obsolete+" would be removed") ||
+		strings.Contains(said.String(), changesService) {
+		t.Errorf("exit code %d, want only %s to be named as removed:\n%s", code, changesTimer, said.String())
 	}
 }

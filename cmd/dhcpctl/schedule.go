@@ -11,7 +11,6 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/units"
 	"port67/cmd/internal/cli"
-	"port67/storage/backup"
 )
 
 // The names of the systemd units for scheduled backups.
@@ -40,10 +39,12 @@ With --recipient, a second timer creates an incremental backup every minute.`,
   dhcpctl backup schedule --recipient age1… --at hourly --keep 48 --dry-run`,
 		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if _, err := s.request(c); err != nil {
-				return err
+			if s.passphrase != "" {
+				if err := units.CheckFile(s.passphrase); err != nil {
+					return err
+				}
 			}
-			if err := s.checkForSchedule(c); err != nil {
+			if _, err := s.request(c); err != nil {
 				return err
 			}
 			if strings.ContainsFunc(at, unicode.IsControl) {
@@ -65,18 +66,6 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 	c.Flags().StringVar(&at, "at", "daily",
 		"when to create a full backup, in the format of OnCalendar= in systemd.timer(5)")
 	return units.Command(inv, c)
-}
-
-// checkForSchedule refuses the values with which no later run could succeed. It does not repeat a wrong
-// recipient, because that may be a private key.
-func (s *encryptionFlags) checkForSchedule(c *cobra.Command) error {
-	if _, err := backup.Recipients(s.recipients); err != nil && len(s.recipients) > 0 {
-		return cli.Usagef(c, "--recipient: not an age public key (age1…); create one with age-keygen")
-	}
-	if s.passphrase == "" {
-		return nil
-	}
-	return units.CheckFile(s.passphrase)
 }
 
 // backupUnits returns the units for full backups. If there are recipients, it adds the units for incremental

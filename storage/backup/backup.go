@@ -86,16 +86,16 @@ func (m *Manifest) Describe(v storage.View) {
 // Fingerprint returns the SHA-256 of the authority's certificate, as other tools print it.
 func (m *Manifest) Fingerprint() string { return certs.Fingerprint(m.Authority) }
 
-// Recipients parses age public keys (age1…).
+// Recipients parses age public keys (age1…). Its errors do not repeat a text, which may be a private key.
 func Recipients(texts []string) ([]age.Recipient, error) {
 	if len(texts) == 0 {
 		return nil, errors.New("no recipient: a backup contains the cluster's keys, so it is always encrypted")
 	}
 	var out []age.Recipient
-	for _, text := range texts {
+	for i, text := range texts {
 		r, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil {
-			return nil, fmt.Errorf("recipient %q: not an age public key (age1…); create one with age-keygen", text)
+			return nil, fmt.Errorf("recipient %d: not an age public key (age1…); create one with age-keygen", i+1)
 		}
 		out = append(out, r...)
 	}

@@ -117,6 +117,9 @@ func TestWrite_KeepsSecrets(t *testing.T) {
 	if _, err := Recipients(nil); err == nil {
 		t.Error("a backup for nobody was not refused")
 	}
+	if _, err := Recipients([]string{"AGE-SECRET-KEY-1XYZ"}); err == nil || strings.Contains(err.Error(), "1XYZ") {
+		t.Errorf("a private key as a recipient: got %v, want an error without the key", err)
+	}
 }
 
 func TestRestore_ByPassphrase(t *testing.T) {

@@ -42,16 +42,28 @@ func Command(inv *invocation.Invocation, c *cobra.Command) *cobra.Command {
 
 // Write writes the files, and prints the commands that enable them. A dry run prints the files instead.
 func (s *Schedule) Write(inv *invocation.Invocation, c *cobra.Command) error {
+	dir := c.Flag("units").Value.String()
 	var files []any
 	var preview strings.Builder
 	for _, f := range s.Files {
-		path := filepath.Join(c.Flag("units").Value.String(), f.Name)
+		path := filepath.Join(dir, f.Name)
 		files = append(files, []output.Field{{Name: "path", Value: path}, {Name: "text", Value: f.Text}})
 		fmt.Fprintf(&preview, "# %s\n%s\n", path, f.Text)
 	}
 	text := preview.String()
+	for _, name := range s.Obsolete {
+		path := filepath.Join(dir, name)
+		if _, err := os.Lstat(path); err != nil {
+			continue
+		}
+		if inv.DryRun {
+			fmt.Fprintf(inv.Err, "%s would be removed\n", path)
+		} else {
+			fmt.Fprintf(inv.Err, "removing %s\n", path)
+		}
+	}
 	if !inv.DryRun {
-		if err := s.save(c.Flag("units").Value.String()); err != nil {
+		if err := s.save(dir); err != nil {
 			return err
 		}
 		text = fmt.Sprintf("Next:\n  systemctl daemon-reload\n  systemctl start %s    # %s\n"+
