@@ -41,5 +41,5 @@ func (s *server) addPart(ctx context.Context, q *query, n *newHost, h *host) (an
 	if n.Hostname == "" {
 		n.said.arguments["hostname"] = h.GetHostname()
 	}
-	return s.changeHost(ctx, q, "Host added.")
+	return s.changeHost(ctx, q, "added")
 }

@@ -274,10 +274,10 @@ func isRefusal(err error) bool {
 // updateReservation answers reservation-update of later Kea releases: it replaces the host that has the given
 // identifier, and keeps what Kea's format lacks.
 func (s *server) updateReservation(ctx context.Context, q *query) (answer, error) {
-	return s.changeHost(ctx, q, "Host updated.")
+	return s.changeHost(ctx, q, "updated")
 }
 
-// changeHost gives an existing host the values of q. done begins the text of a successful answer.
+// changeHost gives an existing host the values of q. done is the verb of the answer.
 func (s *server) changeHost(ctx context.Context, q *query, done string) (answer, error) {
 	n, err := s.parseHost(ctx, q)
 	if err != nil {
@@ -285,7 +285,7 @@ func (s *server) changeHost(ctx context.Context, q *query, done string) (answer,
 	}
 	h, err := s.existing(ctx, n)
 	if err != nil || h == nil {
-		return answer{Result: empty, Text: "Host not updated (not found)."}, err
+		return answer{Result: empty, Text: "Host not " + done + " (not found)."}, err
 	}
 	_, n.Entry = h.split(q.v6)
 	if err = cmp.Or(n.read(), n.checkSubnet()); err != nil {
@@ -317,7 +317,7 @@ func (s *server) changeHost(ctx context.Context, q *query, done string) (answer,
 			_, err = s.reservations.UpdateReservation(ctx, req)
 		}
 	}
-	return answer{Text: done + n.without}, err
+	return answer{Text: "Host " + done + "." + n.without}, err
 }
 
 // checkSubnet refuses an address outside the subnet of n, because the admin API would move the host.
