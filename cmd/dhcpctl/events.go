@@ -85,6 +85,9 @@ func eventsCommand(inv *invocation.Invocation) *cobra.Command {
 			if count < 0 {
 				return cli.Usagef(c, "--count %d: must not be negative", count)
 			}
+			if a.exec.program != "" && len(kinds) == 0 {
+				kinds = slices.DeleteFunc(eventKinds(), func(kind string) bool { return kind == "alarm" })
+			}
 			for _, k := range kinds {
 				if !slices.Contains(eventKinds(), k) {
 					return cli.Usagef(c, "--kind %s: must be one of %s", k, output.Join(eventKinds()))

@@ -54,12 +54,6 @@ func execEvents(inv *invocation.Invocation, c *cobra.Command, a *eventWatch) err
 		return cli.Usagef(c, "--exec cannot resume alarms after a stop: remove alarm from --kind, and send alarms "+
 			"to a webhook, as docs/operations/events.md describes")
 	}
-	if len(a.req.GetKinds()) == 0 {
-		a.req.Kinds = []adminv1.EventKind{
-			adminv1.EventKind_EVENT_KIND_LEASE, adminv1.EventKind_EVENT_KIND_RESERVATION,
-			adminv1.EventKind_EVENT_KIND_NODE, adminv1.EventKind_EVENT_KIND_CONFIG,
-		}
-	}
 	s := &a.exec
 	if _, err := exec.LookPath(s.program); err != nil {
 		return fmt.Errorf("--exec %s: %w: give the path of an executable file, without arguments", s.program,

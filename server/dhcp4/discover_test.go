@@ -274,7 +274,7 @@ func TestDiscover_NoConfig(t *testing.T) {
 }
 
 func TestLink_V4_112_Order(t *testing.T) {
-	link := []byte{raiLinkSelection, 4, 10, 69, 0, 0}
+	link := []byte{lease.SubOptionLinkSelection, 4, 10, 69, 0, 0}
 	sel := with(opt4.SubnetSelection, "10.71.0.0")
 	for _, c := range []struct {
 		name string
@@ -398,7 +398,7 @@ func TestIdentity_RFC2131_4_2(t *testing.T) {
 }
 
 func TestLink_RelaysOfASubnet_NoWayAround(t *testing.T) {
-	link := Option{opt4.RelayInfo, []byte{raiLinkSelection, 4, 10, 68, 0, 0}}
+	link := Option{opt4.RelayInfo, []byte{lease.SubOptionLinkSelection, 4, 10, 68, 0, 0}}
 	sel := with(opt4.SubnetSelection, "10.68.0.0")
 	const addr = "10.68.0.120"
 	for _, c := range []struct {

@@ -6,6 +6,7 @@ import (
 
 	"port67/server/dhcp"
 	"port67/server/dhcp/outcome"
+	"port67/storage/lease"
 	"port67/storage/option/opt4"
 )
 
@@ -38,7 +39,7 @@ func TestDecide_Irregular(t *testing.T) {
 		{"renewing", of(renew(addr, "10.67.0.2", "")), 0, addr},
 		{"V4-153 renewing from another source", of(renew("10.67.0.199", "10.67.0.2", "")), outcome.SourceNotCIAddr, addr},
 		{"V4-153 rebinding from another source", of(renew("10.67.0.199", "", "")), outcome.SourceNotCIAddr, addr},
-		{"V4-016 link selection of three octets", of(discover(with(opt4.RelayInfo, []byte{raiLinkSelection, 3, 10, 68, 0}))),
+		{"V4-016 link selection of three octets", of(discover(with(opt4.RelayInfo, []byte{lease.SubOptionLinkSelection, 3, 10, 68, 0}))),
 			outcome.BrokenRelayInfo, ""},
 		{"V4-016 agent information cut off", of(discover(with(opt4.RelayInfo, []byte{1, 9, 7}))), outcome.BrokenRelayInfo, ""},
 		{"agent information that nobody knows", of(discover(with(opt4.RelayInfo, []byte{200, 1, 7}))), 0, ""},

@@ -25,15 +25,13 @@ import (
 // A renewal with another option 82 than the stored one goes through the log. So an agent that puts counters
 // or times into the option causes one entry per renewal.
 
-// The sub-options of option 82 that this package acts on.
+// The sub-options of option 82 that only this package acts on.
 const (
-	raiLinkSelection = 5  // RFC 3527
-	raiFlags         = 10 // RFC 5010
-	raiServerID      = 11 // RFC 5107
-	raiSourcePort    = 19 // RFC 8357
+	raiFlags      = 10 // RFC 5010
+	raiServerID   = 11 // RFC 5107
+	raiSourcePort = 19 // RFC 8357
 
-	raiLinkSelectionCisco = 150 // like 5; the default of Cisco's relay agents
-	raiServerIDCisco      = 152 // like 11; without a value it is a different sub-option (RFC 6607)
+	raiServerIDCisco = 152 // like 11; without a value it is a different sub-option (RFC 6607)
 )
 
 // relayUnicast is the flag of a relay that received the message by unicast (RFC 5010).
@@ -95,7 +93,7 @@ func (c *chooser) linkSelection(q *Query) (netip.Addr, bool) {
 	if r := c.relay; r != nil && r.LinkSelection != nil && !*r.LinkSelection {
 		return netip.Addr{}, false
 	}
-	return q.relayAddr(raiLinkSelection)
+	return q.relayAddr(lease.SubOptionLinkSelection)
 }
 
 // toRelay addresses a reply to the relay agent: to giaddr and port 67, unless RFC 8357 or the configuration
@@ -120,7 +118,8 @@ func (q *Query) relayOption(code uint8) ([]byte, bool) {
 func (q *Query) relayBroken() bool {
 	b, _ := q.Options.Get(opt4.RelayInfo)
 	for len(b) >= 2 && len(b) >= 2+int(b[1]) {
-		if (b[0] == raiLinkSelection || b[0] == raiServerID) && b[1] != 4 || b[0] == raiFlags && b[1] == 0 {
+		isAddress := b[0] == lease.SubOptionLinkSelection || b[0] == raiServerID
+		if isAddress && b[1] != 4 || b[0] == raiFlags && b[1] == 0 {
 			return true
 		}
 		b = b[2+int(b[1]):]
@@ -131,8 +130,8 @@ func (q *Query) relayBroken() bool {
 // relayAddr returns the address in a sub-option of option 82, or in Cisco's equivalent of that sub-option.
 func (q *Query) relayAddr(code uint8) (netip.Addr, bool) {
 	b, ok := q.relayOption(code)
-	if !ok && code == raiLinkSelection {
-		b, _ = q.relayOption(raiLinkSelectionCisco)
+	if !ok && code == lease.SubOptionLinkSelection {
+		b, _ = q.relayOption(lease.SubOptionLinkSelectionCisco)
 	} else if !ok && code == raiServerID {
 		b, _ = q.relayOption(raiServerIDCisco)
 	}

@@ -61,7 +61,7 @@ func TestDecide_RelayTrust_W_045(t *testing.T) {
 			w.self.Classes = circuitClass{}
 			q, in := query(Discover, 1), heard("", "")
 			if c.info {
-				q = query(Discover, 1, circuit("port-7", raiLinkSelection, 4, 10, 69, 0, 0))
+				q = query(Discover, 1, circuit("port-7", lease.SubOptionLinkSelection, 4, 10, 69, 0, 0))
 			}
 			if c.giaddr != "" {
 				q.GIAddr, in = ip(c.giaddr), relayed(c.giaddr)
@@ -97,7 +97,7 @@ func TestDecide_RelayTrust_W_045(t *testing.T) {
 // A leaf relays from its loopback address, and relay-trust does not list it.
 func TestDecide_IgnoredLinkSelection(t *testing.T) {
 	const leaf = "192.0.2.4"
-	selects := circuit("vlan10", raiLinkSelection, 4, 10, 69, 0, 0)
+	selects := circuit("vlan10", lease.SubOptionLinkSelection, 4, 10, 69, 0, 0)
 	for name, c := range map[string]struct {
 		q      *Query
 		change func(*config.Config)
@@ -157,9 +157,9 @@ func TestReply_W_046_RelayQuirks(t *testing.T) {
 			w.reconfigure(func(cfg *config.Config) { cfg.Relays = []config.Relay{c.relay} })
 			in := relayed("192.0.2.7")
 			in.Src = netip.MustParseAddrPort("192.0.2.7:1067")
-			q := query(Discover, 1, circuit("x", raiLinkSelection, 4, 10, 69, 0, 0)).from("10.68.0.1", "")
+			q := query(Discover, 1, circuit("x", lease.SubOptionLinkSelection, 4, 10, 69, 0, 0)).from("10.68.0.1", "")
 			offer := w.exchange(q, in)
-			request := query(Request, 1, circuit("x", raiLinkSelection, 4, 10, 69, 0, 0), with(opt4.ServerID, addrN1),
+			request := query(Request, 1, circuit("x", lease.SubOptionLinkSelection, 4, 10, 69, 0, 0), with(opt4.ServerID, addrN1),
 				with(opt4.RequestedAddress, offer.msg.YIAddr)).from("10.68.0.1", "")
 			denied := query(Request, 1, circuit("x"), with(opt4.RequestedAddress, "10.67.0.9")).from("10.68.0.1", "")
 			for _, a := range []answer{offer, w.exchange(request, in), w.exchange(denied, in)} {
@@ -189,7 +189,7 @@ func TestReply_V4_059_V4_112_SubOptionsOfCisco(t *testing.T) {
 		server string
 	}{
 		{"both", [][]byte{to69, by69}, 69, "10.69.0.1"},
-		{"beside the standard ones", [][]byte{to69, by69, {raiLinkSelection, 4, 10, 68, 0, 0}, {raiServerID, 4, 10, 68, 0, 1}},
+		{"beside the standard ones", [][]byte{to69, by69, {lease.SubOptionLinkSelection, 4, 10, 68, 0, 0}, {raiServerID, 4, 10, 68, 0, 1}},
 			68, "10.68.0.1"},
 		{"VSS-Control", [][]byte{{152, 0}}, 68, addrN1.String()},
 	} {

@@ -321,7 +321,7 @@ func TestReply_V4_058_SubnetSelectionIsRepeated(t *testing.T) {
 	sel := with(opt4.SubnetSelection, "10.71.0.0")
 	m, _ := dora(t, newWorld(t, testConfig()), query(Discover, 1, sel), heard("", ""))
 	wantOption(t, &m, opt4.SubnetSelection, sel.Data)
-	link := with(opt4.RelayInfo, []byte{raiLinkSelection, 4, 10, 68, 0, 0})
+	link := with(opt4.RelayInfo, []byte{lease.SubOptionLinkSelection, 4, 10, 68, 0, 0})
 	m, _ = dora(t, newWorld(t, testConfig()), query(Discover, 1, sel, link).from("10.68.0.1", ""),
 		relayed("10.68.0.1"))
 	wantOption(t, &m, opt4.SubnetSelection, sel.Data) // Although the relay agent's link selection was used.
@@ -461,7 +461,7 @@ func TestReply_ConfigChangedMeanwhile(t *testing.T) {
 func TestInform_V4_193_RelayOffEverySubnet(t *testing.T) {
 	for _, o := range []Option{
 		with(opt4.SubnetSelection, "10.71.0.0"),
-		with(opt4.RelayInfo, []byte{raiLinkSelection, 4, 10, 71, 0, 0}),
+		with(opt4.RelayInfo, []byte{lease.SubOptionLinkSelection, 4, 10, 71, 0, 0}),
 	} {
 		w := newWorld(t, testConfig())
 		q := query(Inform, 1, o, with(opt4.ParameterList, []byte{opt4.SubnetMask, opt4.DNSServers})).from("10.99.0.1", "")

@@ -121,7 +121,7 @@ func (t *Trace) decided(c *chooser, d *Decision) {
 	}
 	switch t.By {
 	case ByLinkSelection:
-		t.Where, _ = c.query.relayAddr(raiLinkSelection)
+		t.Where, _ = c.query.relayAddr(lease.SubOptionLinkSelection)
 	case BySubnetSelection:
 		t.Where, _ = c.query.addr(opt4.SubnetSelection)
 	case ByGIAddr:

@@ -222,6 +222,12 @@ const (
 	SubOptionRelayID   = 12
 )
 
+// The sub-options by which a relay agent selects a link: that of RFC 3527, and the default of Cisco's agents.
+const (
+	SubOptionLinkSelection      = 5
+	SubOptionLinkSelectionCisco = 150
+)
+
 // RelayOption returns a sub-option of the relay agent information info (RFC 3046 §2.0), and whether it is
 // present. A truncated sub-option ends the list.
 func RelayOption[T ~string | ~[]byte](info T, code uint8) (value T, ok bool) {

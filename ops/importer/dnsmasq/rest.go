@@ -2,6 +2,7 @@ package dnsmasq
 
 import (
 	"strings"
+	"sync"
 
 	"port67/ops/importer"
 )
@@ -104,8 +105,8 @@ type listedReason struct {
 	concern importer.Concern
 }
 
-// reasonsBySetting holds the first reason that names each setting.
-var reasonsBySetting = indexReasons()
+// reasonsBySetting returns the first reason that names each setting.
+var reasonsBySetting = sync.OnceValue(indexReasons)
 
 func indexReasons() map[string]listedReason {
 	index := make(map[string]listedReason)
@@ -123,7 +124,7 @@ func indexReasons() map[string]listedReason {
 
 // reasonOf returns the report entry for a setting.
 func reasonOf(key string) (reason, importer.Concern) {
-	if r, listed := reasonsBySetting[key]; listed {
+	if r, listed := reasonsBySetting()[key]; listed {
 		return r.reason, r.concern
 	}
 	return reason{

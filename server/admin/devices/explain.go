@@ -336,9 +336,8 @@ func (d *messageBuilder) onLink(name string) (dhcp.Ingress, error) {
 // likelyRelay returns an address of a relay agent for sub. If the client's lease has a link selection, the
 // agent is not on the link, and relay-trust has accepted it.
 func (d *messageBuilder) likelyRelay(sub *config.CompiledSubnet) netip.Addr {
-	const linkSelection, linkSelectionCisco = 5, 150
-	_, selects := lease.RelayOption(string(d.agentInfo), linkSelection)
-	_, selectsAsCisco := lease.RelayOption(string(d.agentInfo), linkSelectionCisco)
+	_, selects := lease.RelayOption(string(d.agentInfo), lease.SubOptionLinkSelection)
+	_, selectsAsCisco := lease.RelayOption(string(d.agentInfo), lease.SubOptionLinkSelectionCisco)
 	trusted := d.config.Config.RelayTrust.Agents
 	switch {
 	case len(sub.Relays) > 0:

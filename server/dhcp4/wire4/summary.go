@@ -12,10 +12,6 @@ import (
 	"port67/storage/option/opt4"
 )
 
-const (
-	subLinkSelection = 5
-)
-
 // Look returns a summary of b. It makes one pass over the options field, ignores overloaded fields, and
 // treats malformed options as absent. For a datagram that is not a BOOTP message, only Relay is set, to
 // 0.0.0.0.
@@ -40,7 +36,7 @@ func Look(b []byte) dhcp.PacketSummary {
 			}
 		case opt4.RelayInfo:
 			g.Circuit, _ = lease.RelayOption(data, lease.SubOptionCircuitID)
-			if link, _ := lease.RelayOption(data, subLinkSelection); len(link) == 4 {
+			if link, _ := lease.RelayOption(data, lease.SubOptionLinkSelection); len(link) == 4 {
 				g.Selection = netip.AddrFrom4([4]byte(link))
 			}
 		case opt4.SubnetSelection:

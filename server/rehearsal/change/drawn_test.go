@@ -17,6 +17,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/lease"
 	"port67/storage/option/opt4"
 	"port67/storage/option/opt6"
 	"port67/storage/reservation"
@@ -217,7 +218,7 @@ func (d *drawing) start(node *rehearsal.Stage, n int) rehearsal.Message {
 	}
 	m := node.MessageOf(&c, sub)
 	m.Payload = bytes.Replace(m.Payload, append([]byte{1, 4}, c.CircuitID...),
-		append([]byte{subOptionLinkSelection, 4}, c.CircuitID...), len(c.CircuitID)/4)
+		append([]byte{lease.SubOptionLinkSelection, 4}, c.CircuitID...), len(c.CircuitID)/4)
 	in := ownInterface()
 	if way == 3 {
 		in = m.Ingress

@@ -16,9 +16,6 @@ import (
 	"port67/storage/option/opt6"
 )
 
-// subOptionLinkSelection is the sub-option by which a relay agent selects a link (RFC 3527).
-const subOptionLinkSelection = 5
-
 // noLink stands for the link of the clients whose link is unknown. They are always played.
 const noLink = ""
 
@@ -200,7 +197,7 @@ func (w *ways) addMessage6(home *config.Link, c *client) {
 
 // selectedLink returns the address in the link selection of relay agent information, or the invalid address.
 func selectedLink(info string) netip.Addr {
-	value, _ := lease.RelayOption(info, subOptionLinkSelection)
+	value, _ := lease.RelayOption(info, lease.SubOptionLinkSelection)
 	a, _ := netip.AddrFromSlice([]byte(value))
 	return a
 }
