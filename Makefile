@@ -69,9 +69,11 @@ export CGO_ENABLED = 0
 help:
 	@sed -n 's/^# make /make /p' Makefile
 
-# With fewer garbage collections, the compiler needs a third more memory, and much less time.
+# The compiler collects garbage only when it has used 1 GiB, which few packages need. It is then faster.
+BUILD = GOGC=off GOMEMLIMIT=1GiB $(GO) build
+
 build:
-	GOGC=400 $(GO) build -v -o bin/ ./cmd/...
+	$(BUILD) -v -o bin/ ./cmd/...
 	bin/dhcpctl man build/man/man1
 	bin/port67d man build/man/man8
 
@@ -81,8 +83,8 @@ install: build
 
 # The demo does not wait for dhcpctl, which is ready a few seconds later.
 demo:
-	GOGC=400 $(GO) build -v -o bin/ ./cmd/port67d
-	@GOGC=400 nice $(GO) build -o bin/ ./cmd/dhcpctl & exec bin/port67d dev
+	$(BUILD) -v -o bin/ ./cmd/port67d
+	@nice env $(BUILD) -o bin/ ./cmd/dhcpctl & exec bin/port67d dev
 
 run: packages-run build
 	$(GO) build -o build/demo ./test/lab/demo
@@ -102,7 +104,7 @@ $(SUITES): GOFLAGS += -buildvcs=false
 $(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
 $(SUITES):
 	@[ "$$(id -u)" != 0 ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || ! command -v apt-get >/dev/null || .ci/packages ca-certificates
-	@GOGC=400 $(GO) build -o build/runner ./test/runner
+	@$(BUILD) -o build/runner ./test/runner
 	@exec build/runner $(if $(JOBS),-jobs $(JOBS)) $(if $(AGAIN),-again='$(AGAIN)') -part '$(PART)' -run '$(LAB)' $@
 
 upgrades:
