@@ -288,7 +288,7 @@ func forwardedResult(r storage.Result, err error) *peerv1.ForwardedResult {
 // that. It returns the command to propose. A node that misses the announcement compiles the entry instead.
 func (n *Node) announce(ctx context.Context, c storage.Command) storage.Command {
 	set, _ := storage.Bare(c).(storage.SetConfig)
-	if _, hopeless := set.Hopeless(); hopeless || len(set.Source) < announceFrom {
+	if _, hopeless := set.Hopeless(); hopeless || set.Size() < announceFrom {
 		return c
 	}
 	b, err := logcodec.EncodeCommand(c)

@@ -30,7 +30,10 @@ import (
 // FirstConfig is the configuration that a new cluster begins with.
 type FirstConfig struct {
 	Config *config.Config
-	Source string // the text as the administrator wrote it
+	// Source and Parts are the texts as the administrator wrote them. With only Parts, a restored cluster keeps
+	// its main text.
+	Source string
+	Parts  []storage.PartText
 	Author string
 }
 
@@ -174,6 +177,7 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 		}
 		commands = append(commands, storage.SetConfig{
 			Expected: revision, Config: first.Config, Source: first.Source, Author: first.Author,
+			Parts: first.Parts, KeepsMain: first.Source == "" && len(first.Parts) > 0,
 			Comment: "first configuration", Wall: now.Unix(),
 		})
 	}

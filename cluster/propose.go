@@ -373,7 +373,7 @@ func sizeOf(c storage.Command) int {
 	const fixed = 64
 	switch c := storage.Bare(c).(type) {
 	case storage.SetConfig:
-		return fixed + 2*len(c.Source)
+		return fixed + 2*c.Size()
 	case storage.Bind:
 		return fixed + sizeOfClient(c.Client) + len(c.VendorClass)
 	case storage.Offer:

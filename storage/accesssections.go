@@ -3,6 +3,7 @@ package storage
 import (
 	"encoding/binary"
 	"net/netip"
+	"slices"
 
 	"port67/storage/access"
 	"port67/storage/lease"
@@ -45,7 +46,18 @@ func writeAccess(s *State, b []byte) []byte {
 		}
 		b = binary.AppendVarint(binary.AppendVarint(b, int64(t.Created)), int64(t.Expires))
 	}
-	return b
+	c := coder{out: b}
+	codePartsOfAccounts(&c, accounts)
+	return c.out
+}
+
+// codePartsOfAccounts describes the end of the section, which exists only if an account has parts.
+func codePartsOfAccounts(c *coder, accounts []access.Account) {
+	if c.more(slices.ContainsFunc(accounts, func(a access.Account) bool { return len(a.Parts) > 0 })) {
+		for i := range accounts {
+			c.list(&accounts[i].Parts, (*coder).text)
+		}
+	}
 }
 
 // The flags in the byte of Token.Session.
@@ -79,6 +91,7 @@ func parseAccess(s *State, p *parser) {
 		t.Created, t.Expires = lease.Instant(p.varint()), lease.Instant(p.varint())
 		tokens = append(tokens, t)
 	}
+	codePartsOfAccounts(&coder{in: p}, accounts)
 	s.access = access.NewBook(accounts, tokens)
 }
 

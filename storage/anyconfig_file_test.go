@@ -5,6 +5,8 @@ import (
 	"hash/fnv"
 	"slices"
 	"strings"
+
+	"port67/storage/configfile"
 )
 
 // drawnFile is a random configuration file with the keys that decide who gets an address, and for how long.
@@ -382,6 +384,23 @@ func (f *drawnFile) text() string {
 	top.list("subnets", subnets)
 	top.list("reservations", global)
 	return strings.Join(top.entries, "\n") + "\n"
+}
+
+// withPart moves the links and the settings of a drawn text into a part. The main text gets the shortest
+// lease time, so that it cannot hide a wait that is too short.
+func withPart(text string) []configfile.File {
+	main := "lease: {min: 1s, default: 1s, max: 1s}\n"
+	part := "part: drawn\n"
+	for line := range strings.Lines(text) {
+		switch key, _, _ := strings.Cut(line, ":"); key {
+		case "booking", "renewals", "decline", "deny", "limits", "classes", "reservations",
+			"reservation-identifiers", "reservations-global", "reservations-in-subnet":
+			main += line
+		default:
+			part += line
+		}
+	}
+	return []configfile.File{{Text: main}, {Text: part}}
 }
 
 // openText returns a file in which any client may have any address or prefix of f.

@@ -23,6 +23,8 @@ var undrawnKeys = strings.Fields(
 		`nak-offlink-renew nak-unknown-links nak-denied ipv6-only rapid-commit min-secs probe. bootp.strict-files
 	bootp.short-requests limits.discover-per-circuit limits.discover-per-relay limits.discover-per-interface
 	limits.per-client limits.strangers relay-trust. relays interfaces interface-ids service-address server-duids ` +
+		// withPart adds it to a drawn text.
+		`part ` +
 		// They belong to other services, or are notes.
 		`ddns. ddns-zones event-receivers reservation-sources leasequery. known-servers boot-scripts
 	boot-all-subnets rarp name note kea-id user-context keep`)

@@ -210,8 +210,11 @@ func (r *drawnRun) edit(number, oneIn uint64) (applied bool) {
 	for try := range uint64(6) {
 		f := r.file
 		f.edits = append(slices.Clip(f.edits), fileEdit{number<<8 + try, oneIn})
-		text := f.text()
-		c, _ := configfile.Decode("dhcp.yaml", []byte(text))
+		files := []configfile.File{{Text: f.text()}}
+		if !r.s.before(feature.Parts) && f.oneIn(3, "has a part") {
+			files = withPart(files[0].Text)
+		}
+		c, _ := configfile.Site{}.Decode(files, nil)
 		if c == nil || r.apply(0, SetConfig{Expected: r.s.revision, Config: c}).Refusal != Granted {
 			continue
 		}
@@ -219,7 +222,9 @@ func (r *drawnRun) edit(number, oneIn uint64) (applied bool) {
 		for key := range f.written {
 			r.keys[key] = true
 		}
-		r.say("configuration\n%s", text)
+		for _, file := range files {
+			r.say("configuration\n%s", file.Text)
+		}
 		return true
 	}
 	return false

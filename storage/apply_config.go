@@ -29,7 +29,7 @@ const (
 
 // Hopeless returns the Result of c if c is refused in every state, so that it need not be written to the log.
 func (c SetConfig) Hopeless() (r Result, yes bool) {
-	if len(c.Source) > SourceLenMax {
+	if c.Size() > SourceLenMax {
 		return refuse(InvalidConfig, fmt.Sprintf("the text is longer than %d MiB", SourceLenMax>>20)), true
 	}
 	return Result{}, false
@@ -65,6 +65,9 @@ func (s *State) checkConfig(c SetConfig) (*checkedConfig, Result) {
 	}
 	if r, beyond := c.Beyond(s.level); beyond && !c.passedLevel4(s.level) {
 		return nil, r
+	}
+	if why := s.whyUnfitTexts(c); why != "" {
+		return nil, refuse(InvalidConfig, why)
 	}
 	compiled, text, why := c.compile(s.level)
 	if why != "" {
@@ -116,15 +119,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.config, s.text = compiled.Beside(s.reservations), next.text
 	s.markReservedImports(former)
 	s.unpin(next.pinnedBefore)
-	s.history = append(slices.Clone(s.history), Revision{
-		Revision: s.revision, Source: c.Source, Author: c.Author, Comment: c.Comment, Wall: c.Wall, At: s.clock,
-	})
-	if !s.before(feature.LastFiles) {
-		s.noteRevision(len(s.history) - 1)
-	}
-	untrimmed := slices.Clone(s.history)
-	s.trimHistory()
-	s.trimLastFiles(untrimmed)
+	s.storeTexts(c)
 	s.noteWall(c.Wall)
 	s.leases.IndexFacets(facetsWanted(compiled)...)
 	if len(compiled.NameDomains()) > 0 {
@@ -218,27 +213,27 @@ func compileConfig(c *config.Config, level uint32) (*config.Compiled, error) {
 //
 // A guarded change of a reservation writes a revision that repeats the text before it. From feature.Repeats
 // on, such repeats are counted separately, and are the first to be dropped if the texts are too large.
-func (s *State) trimHistory() {
-	if s.before(feature.Repeats) {
-		s.dropOldestRevisions()
+func (p *Part) trimHistory(level uint32) {
+	if level < feature.Repeats {
+		p.dropOldestRevisions(level)
 		return
 	}
 	for {
 		var repeats []int
-		end := len(s.history) // of the revisions whose size counts; the current one cannot be dropped
-		for i := 1; i < len(s.history); i++ {
-			if s.history[i].Source == s.history[i-1].Source {
+		end := len(p.history) // of the revisions whose size counts; the current one cannot be dropped
+		for i := 1; i < len(p.history); i++ {
+			if p.history[i].Source == p.history[i-1].Source {
 				repeats = append(repeats, i)
 			}
 		}
 		if slices.Contains(repeats, end-1) {
 			end--
 		}
-		switch large := tooLarge(s.history[:end]) > 0; {
+		switch large := tooLarge(p.history[:end]) > 0; {
 		case len(repeats) > revisionsKept, large && len(repeats) > 0 && repeats[0] < end:
-			s.history = slices.Delete(s.history, repeats[0], repeats[0]+1)
-		case len(s.history)-len(repeats) > revisionsKept, large:
-			s.history = s.history[1:]
+			p.history = slices.Delete(p.history, repeats[0], repeats[0]+1)
+		case len(p.history)-len(repeats) > revisionsKept, large:
+			p.history = p.history[1:]
 		default:
 			return
 		}

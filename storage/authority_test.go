@@ -115,12 +115,12 @@ func TestHistory_RepeatsPushOutNoOtherRevision(t *testing.T) {
 				if i < tt.texts {
 					source = fmt.Sprint(tt.padding, i)
 				}
-				s.history = append(s.history, Revision{Revision: uint64(i + 1), Source: source})
-				s.trimHistory()
+				s.main.history = append(s.main.history, Revision{Revision: uint64(i + 1), Source: source})
+				s.main.trimHistory(s.level)
 			}
-			first, last := s.history[0].Revision, s.history[len(s.history)-1].Revision
-			if int(first) != tt.oldest || int(last) != tt.texts+40 || len(s.history) != tt.kept {
-				t.Errorf("%d revisions from %d to %d, want %d from %d to %d", len(s.history), first, last, tt.kept,
+			first, last := s.main.history[0].Revision, s.main.history[len(s.main.history)-1].Revision
+			if int(first) != tt.oldest || int(last) != tt.texts+40 || len(s.main.history) != tt.kept {
+				t.Errorf("%d revisions from %d to %d, want %d from %d to %d", len(s.main.history), first, last, tt.kept,
 					tt.oldest, tt.texts+40)
 			}
 		})

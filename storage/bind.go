@@ -414,7 +414,7 @@ func (c *linkClient) assign(l *lease.Lease, k *candidate, from *Client) {
 func (s *State) setHostname(l *lease.Lease, k *candidate, from *Client) {
 	l.Hostname = from.Hostname
 	if l.Hostname == "" && !s.before(feature.Names) {
-		l.Hostname = k.knownName(from)
+		l.Hostname = s.config.OwnName(k.knownName(from))
 	}
 	staysUnnamed := from.Hostname == "" && k.own && l.Unnamed
 	l.Unnamed = from.Unnamed || staysUnnamed

@@ -152,7 +152,7 @@ type (
 	// Tick only advances the clock.
 	Tick struct{}
 
-	// SetConfig replaces the configuration if the current revision is Expected. Source is the text as the
+	// SetConfig replaces the configuration if the current revision is Expected. Source is the main text as the
 	// administrator wrote it. Wall is the wall time for display, in seconds since 1970.
 	SetConfig struct {
 		Expected uint64
@@ -161,6 +161,11 @@ type (
 		Author   string
 		Comment  string
 		Wall     int64
+
+		// Parts has the new texts of named parts. A part that Config lacks is deleted. With KeepsMain, the main
+		// text stays as it is, and Source is empty (level 12).
+		Parts     []PartText
+		KeepsMain bool
 
 		Ahead *CompiledAhead // nil unless Compiled has set it; never encoded
 	}

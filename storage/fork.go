@@ -18,8 +18,9 @@ func (f Frozen) Fork() (*State, error) {
 	small.leases, small.zones = lease.Frozen{}, zone.NewTable().Freeze()
 	small.reservations = reservation.Frozen{}
 	small.settled.revision, small.settled.text = 0, nil
-	small.settled.history, small.settled.trail = nil, access.Trail{}
-	small.settled.lastFiles = lastFiles{}
+	small.settled.trail = access.Trail{}
+	small.settled.main = Part{}
+	small.settled.parts = nil
 	var snapshot bytes.Buffer
 	if _, err := small.WriteTo(&snapshot); err != nil {
 		return nil, err

@@ -13,12 +13,12 @@ import (
 // to the same state. The rules for the waits of a recovery are in formerwaits.go.
 
 // dropOldestRevisions is trimHistory below feature.Repeats.
-func (s *State) dropOldestRevisions() {
-	s.history = s.history[max(0, len(s.history)-revisionsKept):]
-	if s.before(feature.LargeConfigs) {
+func (p *Part) dropOldestRevisions(level uint32) {
+	p.history = p.history[max(0, len(p.history)-revisionsKept):]
+	if level < feature.LargeConfigs {
 		return
 	}
-	s.history = s.history[tooLarge(s.history):]
+	p.history = p.history[tooLarge(p.history):]
 }
 
 // distrustRevocable distrusts the leases that c made revocable in a cluster below feature.FirmLeases. From

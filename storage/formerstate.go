@@ -45,11 +45,11 @@ func (s *State) raiseLevel(level uint32) {
 // dropFilledMaximums removes each lease.max that the stored configuration has only because members below
 // feature.DefaultAsMax need it. The caller compiles the configuration again.
 func (s *State) dropFilledMaximums() {
-	if len(s.history) == 0 {
+	if len(s.main.history) == 0 {
 		return
 	}
 	c, err := config.Unmarshal(s.text)
-	if err != nil || !c.DropFilledMaximums(s.history[len(s.history)-1].Source) {
+	if err != nil || !c.DropFilledMaximums(s.main.Current().Source) {
 		return
 	}
 	if text, err := c.Marshal(); err == nil {

@@ -22,7 +22,7 @@ func (w *world) editOften(n int) {
 
 func (w *world) wantLastFile(want LastFile) {
 	w.t.Helper()
-	if got, _ := w.view().LastFile(want.Author); got.Revision != want.Revision || got.Edited != want.Edited {
+	if got, _ := w.view().Part("").LastFile(want.Author); got.Revision != want.Revision || got.Edited != want.Edited {
 		w.t.Fatalf("got the last file %+v, want %+v", got, want)
 	}
 }
@@ -41,7 +41,7 @@ func TestLastFile_OutlivesTheHistory(t *testing.T) {
 	w.wantLastFile(LastFile{Author: "job", Revision: file})
 	w.wantLastFile(LastFile{Author: "twin", Revision: file, Edited: edit})
 	w.wantLastFile(LastFile{Author: "guard"})
-	if got := w.view().DroppedFiles(); len(got) != 1 || got[0].Source != FileMark+"# one" {
+	if got := w.view().Part("").DroppedFiles(); len(got) != 1 || got[0].Source != FileMark+"# one" {
 		t.Errorf("got %v, want the text once", got)
 	}
 	w.want(WrongRevision, NoteFile{Author: "late", Revision: edit})
@@ -50,7 +50,7 @@ func TestLastFile_OutlivesTheHistory(t *testing.T) {
 	w.must(NoteFile{Author: "twin", Revision: next})
 	w.must(NoteFile{Author: "twin", Revision: next - 1})
 	w.wantLastFile(LastFile{Author: "twin", Revision: next})
-	if got := w.view().DroppedFiles(); len(got) != 0 {
+	if got := w.view().Part("").DroppedFiles(); len(got) != 0 {
 		t.Errorf("got %v, want no text that no account needs", got)
 	}
 }
@@ -67,9 +67,9 @@ func TestLastFile_MemoryIsBounded(t *testing.T) {
 	large := FileMark + strings.Repeat(" ", lastFileTextsMax/2)
 	w.write("older", large+"1")
 	newer := w.write("newer", large+"2")
-	untrimmed := w.s.history
-	w.s.history = nil // Hashing both texts for 32 further revisions would take seconds.
-	w.s.trimLastFiles(untrimmed)
+	untrimmed := w.s.main.history
+	w.s.main.history = nil // Hashing both texts for 32 further revisions would take seconds.
+	w.s.main.trimLastFiles(untrimmed)
 	w.wantLastFile(LastFile{Author: "older"})
 	w.wantLastFile(LastFile{Author: "newer", Revision: newer})
 }

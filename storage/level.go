@@ -68,6 +68,10 @@ var commandLevels = append(levelsOfKinds(), []levelRow{
 	when(feature.VendorClasses, "a vendor class", func(c Extend) bool { return c.VendorClass != "" }),
 
 	when(feature.Minorities, "a new member after a take-over", func(c ReplaceNode) bool { return c.Outdone }),
+	when(feature.Parts, "a part", SetConfig.usesParts),
+	when(feature.Parts, "a part", func(c NoteFile) bool { return c.Part != "" }),
+	when(feature.Parts, "a part", func(c NoteSync) bool { return c.Part != "" }),
+	when(feature.Parts, "an account with parts", func(c PutAccount) bool { return len(c.Account.Parts) > 0 }),
 }...)
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

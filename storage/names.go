@@ -102,10 +102,11 @@ func (s *State) movedOn(former, l *lease.Lease) bool {
 		config.FirstLabel(former.Hostname) == config.FirstLabel(l.Hostname)
 }
 
-// noteNameless raises the serial numbers for the changed leases that only a reservation names.
+// noteNameless raises the serial numbers for the changed leases that only a reservation or their address
+// names.
 func (s *State) noteNameless() {
 	for _, l := range s.leases.Nameless() {
-		if s.namesDevices() && s.config.DeviceHostname(&l) != "" {
+		if s.namesDevices() && (s.config.DeviceHostname(&l) != "" || s.config.GeneratedName(&l) != "") {
 			s.noteLease(&l)
 		}
 	}

@@ -221,7 +221,7 @@ func (s *State) overlapped(c *config.Compiled) []netip.Addr {
 // reservedSince returns the addresses whose reservations may have changed at or after an instant. The state
 // does not know which reservations a revision of the configuration has changed, so all of them count.
 func (s *State) reservedSince(since lease.Instant) (out []netip.Addr) {
-	if last := len(s.history) - 1; s.revision > 1 && last >= 0 && s.history[last].At >= since {
+	if s.revision > 1 && len(s.main.history) > 0 && s.configured() >= since {
 		out = s.config.Reassigned(nil)
 	}
 	for r := range s.reservations.All(0) {

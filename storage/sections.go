@@ -59,6 +59,7 @@ func optionalSections() []section {
 		{"diffs", codeDiffs},               // the old and new values of the audit records
 		{"files", codeLastFiles},           // the last file of each account
 		{"sync", codeSync},                 // the result of the last run of dhcpctl sync
+		{"parts", codeParts},               // the histories of the named parts
 	}
 }
 
@@ -176,7 +177,7 @@ func codeConfig(s *State, c *coder) {
 }
 
 func codeHistory(s *State, c *coder) {
-	c.list(&s.history, codeRevision)
+	c.list(&s.main.history, codeRevision)
 	c.rest(&s.replaced, codeReplaced)
 }
 

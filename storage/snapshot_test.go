@@ -59,11 +59,12 @@ func everything(t testing.TB) *State {
 	fill(t, reflect.ValueOf(&s.tokens[0]).Elem())
 	s.formers = make([]formerIdentifier, 1)
 	fill(t, reflect.ValueOf(&s.formers[0]).Elem())
-	s.history = make([]Revision, 1)
-	fill(t, reflect.ValueOf(&s.history[0]).Elem())
+	s.main.history = make([]Revision, 1)
+	fill(t, reflect.ValueOf(&s.main.history[0]).Elem())
 	s.arbitration = arbitration{ticket: "5eed", tookOver: TakeOver{Node: "n1", Wall: 7}}
-	s.lastFiles = lastFiles{files: []LastFile{{Author: "ada", Revision: 6, Edited: 7}}, dropped: s.history[:1:1]}
-	s.sync = SyncState{SyncRun{Host: "head", Trouble: "the file is empty", Every: 10, Trial: true}, 67, 60}
+	s.main.lastFiles = lastFiles{files: []LastFile{{Author: "ada", Revision: 6, Edited: 7}}, dropped: s.main.history[:1:1]}
+	s.main.sync = SyncState{SyncRun{Host: "head", Trouble: "the file is empty", Every: 10, Trial: true}, 67, 60}
+	s.parts = []Part{{Name: "bmc", Created: 5, history: s.main.history, lastFiles: s.main.lastFiles, sync: s.main.sync}}
 	s.recovery.caution = caution{floor: 67, credentials: access.Credentials{{1}}, labels: true, heard: []string{"netbox"}}
 	bootPools, _ := config.Compile(office(bootp(86400)))
 	s.replaced = []replacedConfig{{grantTermsOf(bootPools, Level), 67}}
@@ -166,7 +167,7 @@ func TestEverything_P14(t *testing.T) {
 		}
 		opts := cmp.Options{cmp.Comparer(func(a, b *lease.Calendar) bool { return reflect.DeepEqual(a, b) }), cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, recoveryProgress{}, zone.Serials{}, pinned.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
 		opts = append(opts, cmp.Comparer(func(a, b replacedConfig) bool { return reflect.DeepEqual(a, b) }))
-		opts = append(opts, cmp.AllowUnexported(arbitration{}, lastFiles{}, caution{}))
+		opts = append(opts, cmp.AllowUnexported(arbitration{}, lastFiles{}, caution{}, Part{}))
 		if diff := cmp.Diff(a.Interface(), have[name].Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
@@ -196,11 +197,12 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 		"recovery.reassigned": func(s *State) { s.recovery.reassigned = s.recovery.reassigned[:1] },
 		"text":                func(s *State) { s.text[0]++ },
 		"formers":             func(s *State) { s.formers[0].until++ },
-		"history":             func(s *State) { s.history[0].Wall++ },
+		"main":                func(s *State) { s.main.history[0].Wall++ },
 		"replaced":            func(s *State) { s.replaced[0].at++ },
 		"arbitration":         func(s *State) { s.arbitration.tookOver.Wall++ },
-		"lastFiles":           func(s *State) { s.lastFiles.files[0].Edited++ },
-		"sync":                func(s *State) { s.sync.Since++ },
+		"main.lastFiles":      func(s *State) { s.main.lastFiles.files[0].Edited++ },
+		"main.sync":           func(s *State) { s.main.sync.Since++ },
+		"parts":               func(s *State) { s.parts[0].Created++ },
 		"recovery.caution":    func(s *State) { s.recovery.caution.labels = false },
 		"buckets":             func(s *State) { s.buckets[200] = "x" },
 		"epoch":               func(s *State) { s.epoch++ },

@@ -50,6 +50,7 @@
 //	waittext.go             the waits of a recovery, described for operators
 //	restoreevidence.go      what a restore has read besides the restored state
 //	caution.go              the numbers, credentials and labels of a restored cluster
+//	parts.go                the history of each text of the configuration
 //	lastfiles.go            the last file of each account
 //	recoveryend.go          the end of a recovery, and of its precautions
 //	predecessor.go          what a cluster keeps of the nodes that it has continued without
@@ -100,7 +101,6 @@ type State struct {
 	revision uint64
 	config   *config.Compiled      // nil until the first configuration is set
 	text     []byte                // config as it is stored in snapshots
-	history  []Revision            // oldest first
 	replaced []replacedConfig      // oldest first; never changed in place (level 11)
 	buckets  [lease.Buckets]NodeID // call noteOwners after a change
 	epoch    uint64
@@ -112,10 +112,9 @@ type State struct {
 	recovery recovery
 	// arbitration holds the ticket for an automatic take-over (level 11).
 	arbitration arbitration
-	// lastFiles holds the last file of each account (level 11).
-	lastFiles lastFiles
-	// sync holds the result of the last run of dhcpctl sync (level 11).
-	sync SyncState
+	// main is the main text. parts has the named parts by name, and is never changed in place (level 12).
+	main  Part
+	parts []Part
 
 	// own maps each address of a current member to that member. It is derived from nodes.
 	own map[netip.Addr]NodeID

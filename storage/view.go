@@ -310,8 +310,8 @@ func (v View) Level() uint32 { return v.s.level }
 // Tokens returns the tokens that have not expired, spent ones included.
 func (v View) Tokens() []Token { return slices.Clone(v.s.tokens) }
 
-// History returns the latest configurations, from the oldest to the current one.
-func (v View) History() []Revision { return slices.Clone(v.s.history) }
+// History returns the stored revisions of the main text, oldest first.
+func (v View) History() []Revision { return slices.Clone(v.s.main.history) }
 
 // Buckets returns which node owns which bucket, and the epoch of the table.
 func (v View) Buckets() (owners [lease.Buckets]NodeID, epoch uint64) { return v.s.buckets, v.s.epoch }

@@ -67,7 +67,9 @@ func levelsOf(c *config.Compiled, p *config.CompiledPool) iter.Seq[level] {
 			}
 		}
 		for i := range c.Config.Classes {
-			add("in class "+c.Config.Classes[i].Name, &c.Config.Classes[i].Settings)
+			if class := &c.Config.Classes[i]; c.IsClassOn(p.Subnet.Link, class.Name) {
+				add("in class "+class.Name, &class.Settings)
+			}
 		}
 		for _, sub := range p.Subnet.Link.Subnets {
 			for _, r := range sub.Reserved {

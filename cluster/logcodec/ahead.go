@@ -60,12 +60,15 @@ func (a *Ahead) Decode(b []byte, level uint32) (storage.Entry, error) {
 }
 
 func (e *encoder) setConfig(c storage.SetConfig) *raftlogv1.SetConfig {
-	if e.known != nil && e.known.command == c {
+	if e.known != nil && e.known.command.Same(c) {
 		return e.known.message
 	}
 	m := &raftlogv1.SetConfig{
 		Expected: c.Expected, Config: e.config(c), Source: []byte(c.Source),
-		Author: []byte(c.Author), Comment: []byte(c.Comment), Wall: c.Wall,
+		Author: []byte(c.Author), Comment: []byte(c.Comment), Wall: c.Wall, KeepsMain: c.KeepsMain,
+	}
+	for _, p := range c.Parts {
+		m.Parts = append(m.Parts, &raftlogv1.PartText{Part: []byte(p.Part), Source: []byte(p.Source)})
 	}
 	if storage.MinLevel(c) >= feature.LargeConfigs { // Such members can read compressed configurations.
 		e.pack(m)
@@ -83,6 +86,11 @@ func (d *decoder) setConfig(encoded *raftlogv1.SetConfig) storage.SetConfig {
 	c := storage.SetConfig{
 		Expected: m.GetExpected(), Config: d.config(m.GetConfig()), Source: string(m.GetSource()),
 		Author: string(m.GetAuthor()), Comment: string(m.GetComment()), Wall: m.GetWall(),
+		KeepsMain: m.GetKeepsMain(),
+	}
+	for _, p := range m.GetParts() {
+		d.check("PartText", p)
+		c.Parts = append(c.Parts, storage.PartText{Part: string(p.GetPart()), Source: string(p.GetSource())})
 	}
 	if d.compileFor > 0 && d.err == nil {
 		if c = c.Compiled(m.GetConfig(), d.compileFor); c.Ahead != nil && d.onCompiled != nil {

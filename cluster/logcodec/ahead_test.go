@@ -57,7 +57,7 @@ func TestAhead_SameStateOnAllNodes(t *testing.T) {
 		if !bytes.Equal(onLeader, want) || !bytes.Equal(onFollower, want) {
 			t.Errorf("%q: the states differ", bootFile)
 		}
-		if command != prepared {
+		if !command.(storage.SetConfig).Same(prepared.(storage.SetConfig)) {
 			t.Errorf("%q: the leader has decoded its own configuration again", bootFile)
 		}
 		if forget(); leader.last.Load() != nil {

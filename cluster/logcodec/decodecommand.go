@@ -79,8 +79,9 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 		tookOver := storage.TakeOver{Node: storage.NodeID(k.SetTicket.GetTookOver()), Wall: k.SetTicket.GetWall()}
 		return storage.SetTicket{Ticket: string(k.SetTicket.GetTicket()), TookOver: tookOver}
 	case *raftlogv1.Command_NoteFile:
-		d.check("NoteFile", k.NoteFile)
-		return storage.NoteFile{Author: string(k.NoteFile.GetAuthor()), Revision: k.NoteFile.GetRevision()}
+		c := k.NoteFile
+		d.check("NoteFile", c)
+		return storage.NoteFile{Part: string(c.GetPart()), Author: string(c.GetAuthor()), Revision: c.GetRevision()}
 	case *raftlogv1.Command_DeleteLease:
 		c := k.DeleteLease
 		d.check("DeleteLease", c)
@@ -195,6 +196,9 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 			d.check("Prefix", s)
 			a.Subnets = append(a.Subnets, netip.PrefixFrom(d.addr(s.Addr), int(d.octet("prefix", s.Bits))))
 		}
+		for _, part := range c.Parts {
+			a.Parts = append(a.Parts, string(part))
+		}
 		return storage.PutAccount{Expected: c.Expected, Account: a}
 	case *raftlogv1.Command_DeleteAccount:
 		d.check("DeleteAccount", k.DeleteAccount)
@@ -285,7 +289,7 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 			Every:   lease.Seconds(c.Every),
 			Trial:   c.Trial,
 		}
-		return storage.NoteSync{Run: run, Forget: c.Forget}
+		return storage.NoteSync{Part: string(c.Part), Run: run, Forget: c.Forget}
 	case nil:
 		d.corrupt("command without a kind")
 	default:

@@ -51,7 +51,7 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 		}}
 	case storage.NoteFile:
 		m.Kind = &raftlogv1.Command_NoteFile{NoteFile: &raftlogv1.NoteFile{
-			Author: []byte(c.Author), Revision: c.Revision,
+			Author: []byte(c.Author), Revision: c.Revision, Part: []byte(c.Part),
 		}}
 	case storage.DeleteLease:
 		m.Kind = &raftlogv1.Command_DeleteLease{DeleteLease: &raftlogv1.DeleteLease{
@@ -132,6 +132,9 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 		}
 		for _, s := range a.Subnets {
 			p.Subnets = append(p.Subnets, &raftlogv1.Prefix{Addr: e.addr(s.Addr()), Bits: uint32(s.Bits())})
+		}
+		for _, part := range a.Parts {
+			p.Parts = append(p.Parts, []byte(part))
 		}
 		m.Kind = &raftlogv1.Command_PutAccount{PutAccount: p}
 	case storage.DeleteAccount:
@@ -220,6 +223,7 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 			Every:   uint32(c.Run.Every),
 			Trial:   c.Run.Trial,
 			Forget:  c.Forget,
+			Part:    []byte(c.Part),
 		}}
 	case storage.ChangeReservations:
 		m.Kind = &raftlogv1.Command_ChangeReservations{ChangeReservations: changeReservations(c)}

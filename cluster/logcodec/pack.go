@@ -19,11 +19,15 @@ const (
 // pack compresses a large configuration. The output may differ between releases, because their encodings are
 // never compared.
 func (e *encoder) pack(c *raftlogv1.SetConfig) {
-	if c.Config == nil || len(c.Config)+len(c.Source) < packedFrom {
+	size := 0
+	for _, part := range packable(c) {
+		size += len(*part)
+	}
+	if c.Config == nil || size < packedFrom {
 		return
 	}
 	c.Packed = true
-	for _, part := range []*[]byte{&c.Config, &c.Source} {
+	for _, part := range packable(c) {
 		var b bytes.Buffer
 		w, err := flate.NewWriter(&b, flate.BestSpeed)
 		if err == nil {
@@ -45,13 +49,25 @@ func (d *decoder) unpack(c *raftlogv1.SetConfig) {
 	if !c.Packed {
 		return
 	}
-	for _, part := range []*[]byte{&c.Config, &c.Source} {
-		b, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(*part)), unpackedMax+1))
-		if err != nil || len(b) > unpackedMax {
+	left := int64(2 * unpackedMax) // for the configuration, and for all texts
+	for _, part := range packable(c) {
+		limit := min(left, unpackedMax)
+		b, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(*part)), limit+1))
+		left -= int64(len(b))
+		if err != nil || int64(len(b)) > limit {
 			d.corrupt("configuration that cannot be unpacked")
 			return
 		}
 		*part = b
 	}
 	c.Packed = false
+}
+
+// packable returns the fields that pack compresses.
+func packable(c *raftlogv1.SetConfig) []*[]byte {
+	fields := []*[]byte{&c.Config, &c.Source}
+	for _, p := range c.Parts {
+		fields = append(fields, &p.Source)
+	}
+	return fields
 }

@@ -376,7 +376,8 @@ than the status says.`,
 // backupRestore returns the command that creates a new cluster from a backup by running port67d.
 func backupRestore(inv *invocation.Invocation) *cobra.Command {
 	var keys backup.Keys
-	var node, conf, until string
+	var node, until string
+	var texts []string
 	var credentials, labels bool
 	c := &cobra.Command{
 		Use:   "restore FILE",
@@ -402,11 +403,13 @@ get no address from the pools; see dhcpctl cluster status.`,
 			}
 			for _, f := range [][2]string{
 				{"--identity", keys.Identity}, {"--passphrase-file", keys.Passphrase}, {"--node", node},
-				{"--config", conf},
 			} {
 				if f[1] != "" {
 					command = append(command, f[0], f[1])
 				}
+			}
+			for _, name := range texts {
+				command = append(command, "--config", name)
 			}
 			if credentials {
 				command = append(command, "--trust-credentials")
@@ -432,7 +435,8 @@ get no address from the pools; see dhcpctl cluster status.`,
 	keyFlags(c, &keys)
 	cli.TrustFlags(c, &credentials, &labels)
 	c.Flags().StringVar(&node, "node", "", "node file of the new node (default /etc/port67/node.yaml)")
-	c.Flags().StringVar(&conf, "config", "", "configuration to use instead of the one in the backup")
+	c.Flags().StringArrayVar(&texts, "config", nil,
+		"configuration to use instead of the one in the backup; repeat it for parts")
 	c.Flags().StringVar(&until, "until", "",
 		"restore the state at this time, as in '2026-11-24 14:02' (default: the latest)")
 	return c

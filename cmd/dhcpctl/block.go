@@ -97,7 +97,7 @@ func blockOne(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flag
 	if prefix := draft.GetBlock().GetHardwarePrefix(); prefix != "" {
 		name = "vendor prefix " + prefix
 	}
-	return applyBlocks(inv, c, e, draft, name, name+" "+done)
+	return applyBlocks(inv, c, e, req, draft, name, name+" "+done)
 }
 
 // blockTable blocks the devices in a file.
@@ -110,11 +110,13 @@ func blockTable(inv *invocation.Invocation, c *cobra.Command, e *configchange.Fl
 	if len(table) == 0 {
 		return fmt.Errorf("%s: the file is empty: add one row for each device", file)
 	}
-	draft, err := draftBlocks(inv, c, &adminv1.DraftDeviceBlockRequest{Table: table, Reason: reason})
+	req := &adminv1.DraftDeviceBlockRequest{Table: table, Reason: reason}
+	draft, err := draftBlocks(inv, c, req)
 	if err != nil {
 		return err
 	}
-	return applyBlocks(inv, c, e, draft, "the configuration", describeBlocks(draft.GetAddedBlocks())+" blocked")
+	return applyBlocks(inv, c, e, req, draft, "the configuration",
+		describeBlocks(draft.GetAddedBlocks())+" blocked")
 }
 
 // describeBlocks counts the devices and the vendor prefixes of blocks.
@@ -140,17 +142,22 @@ func draftBlocks(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Draf
 	return inv.APIWithin(c, invocation.WaitLong).DraftDeviceBlock(c.Context(), req)
 }
 
-// applyBlocks prints the notes of a draft, and applies its text. name and result are as in
-// configchange.ApplyAs.
+// applyBlocks prints the notes of a draft, and lets the node make its request as an edit. name is for errors.
 func applyBlocks(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags,
-	draft *adminv1.DraftDeviceBlockResponse, name, result string,
+	req *adminv1.DraftDeviceBlockRequest, draft *adminv1.DraftDeviceBlockResponse, name, result string,
 ) error {
 	for _, note := range draft.GetNotes() {
 		fmt.Fprintf(inv.Err, "note: %s\n", note)
 	}
-	source := e.BasedOn(c, draft)
 	e.Comment = cmp.Or(e.Comment, draft.GetComment())
-	return configchange.ApplyAs(inv, c, e, name, source, result)
+	edit := &adminv1.ConfigEdit{Kind: &adminv1.ConfigEdit_Block{Block: &adminv1.BlockEdit{
+		Device:  req.GetDevice(),
+		Reason:  req.GetReason(),
+		Unblock: req.GetUnblock(),
+		Table:   req.GetTable(),
+	}}}
+	return configchange.Edit(inv, c, e, name, []*adminv1.ConfigEdit{edit}, configchange.Words(result),
+		func() (configchange.Draft, error) { return draft, nil })
 }
 
 // blockList returns the command that lists the blocked devices.

@@ -71,7 +71,7 @@ func addCompletions(inv *invocation.Invocation, c *cobra.Command) {
 		"ZONE": completeWith(inv, zoneNames), "REVISION": completeWith(inv, revisionNumbers), "FILE": yamlFiles,
 	}
 	_, argument, _ := strings.Cut(c.Use, " ")
-	if f := words[strings.Trim(argument, "[]")]; f != nil && c.ValidArgsFunction == nil {
+	if f := words[strings.Trim(argument, "[].")]; f != nil && c.ValidArgsFunction == nil {
 		c.ValidArgsFunction = f
 	} else if len(c.ValidArgs) == 0 && c.ValidArgsFunction == nil && !c.HasSubCommands() {
 		c.ValidArgsFunction = cobra.NoFileCompletions
@@ -79,6 +79,8 @@ func addCompletions(inv *invocation.Invocation, c *cobra.Command) {
 	for flag, f := range map[string]completer{
 		"subnet": completeWith(inv, subnetPrefixes), "link": completeWith(inv, subnetPrefixes),
 		"node":   completeWith(inv, nodeNames),
+		"like":   completeWith(inv, subnetPrefixes),
+		"part":   completeWith(inv, partNames),
 		"status": cobra.FixedCompletions(leaseStatuses(), cobra.ShellCompDirectiveNoFileComp),
 		"family": cobra.FixedCompletions([]string{"ipv4", "ipv6"}, cobra.ShellCompDirectiveNoFileComp),
 		"kind":   cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp),
@@ -186,10 +188,18 @@ func troubledNames(inv *invocation.Invocation, c *cobra.Command, begin string) (
 	return humanize.Each(resp.GetNames(), (*adminv1.Name).GetName), err
 }
 
+// partNames lists the parts of the configuration.
+func partNames(inv *invocation.Invocation, c *cobra.Command, _ string) ([]string, error) {
+	resp, err := inv.APIWithin(c, completionTimeout).ListConfigParts(c.Context(),
+		&adminv1.ListConfigPartsRequest{Stale: true})
+	return humanize.Each(resp.GetParts(), (*adminv1.ConfigPart).GetName), err
+}
+
 // revisionNumbers lists the revisions with their comments, newest first.
 func revisionNumbers(inv *invocation.Invocation, c *cobra.Command, _ string) (numbers []string, err error) {
+	part, _ := c.Flags().GetString("part")
 	resp, err := inv.APIWithin(c, completionTimeout).ListRevisions(c.Context(),
-		&adminv1.ListRevisionsRequest{Stale: true})
+		&adminv1.ListRevisionsRequest{Stale: true, Part: part})
 	for _, r := range resp.GetRevisions() {
 		numbers = append(numbers, fmt.Sprintf("%d\t%s", r.GetRevision(), r.GetComment()))
 	}

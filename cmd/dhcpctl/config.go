@@ -11,6 +11,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/humanize"
 	"port67/internal/readtext"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/dhcp/classify"
@@ -22,9 +23,10 @@ import (
 func configNoun(inv *invocation.Invocation) *cobra.Command {
 	return cli.Noun("config", "Show, check and change the configuration",
 		`Show, check and change the configuration, which is the same on all nodes. FILE is a YAML
-file, or - for standard input.`,
-		configShow(inv), configValidate(inv), configDiff(inv), configApply(inv), configEdit(inv),
-		configHistory(inv), configRollback(inv), configSchema(inv))
+file, or - for standard input. A file with the key part replaces only that part of the
+configuration, and a file without it replaces the main text.`,
+		configShow(inv), configList(inv), configValidate(inv), configDiff(inv), configApply(inv), configEdit(inv),
+		configHistory(inv), configRollback(inv), configDelete(inv), configSchema(inv))
 }
 
 // readFile reads a file, or standard input for -.
@@ -48,6 +50,23 @@ func readSource(inv *invocation.Invocation, name string) (string, error) {
 	return text, nil
 }
 
+// readRequest returns a request with the texts of some files.
+func readRequest(inv *invocation.Invocation, files []string) (*adminv1.DiffConfigRequest, error) {
+	req := &adminv1.DiffConfigRequest{Name: output.Join(humanize.Each(files, sourceName))}
+	for _, name := range files {
+		source, err := readSource(inv, name)
+		if err != nil {
+			return nil, err
+		}
+		if len(files) == 1 {
+			req.Source = source
+		} else {
+			req.Texts = append(req.Texts, &adminv1.ConfigText{Source: source, Name: sourceName(name)})
+		}
+	}
+	return req, nil
+}
+
 // sourceName returns the name under which a file appears in error messages.
 func sourceName(name string) string {
 	if name == "-" {
@@ -59,6 +78,7 @@ func sourceName(name string) string {
 // configShow returns the command that prints the configuration.
 func configShow(inv *invocation.Invocation) *cobra.Command {
 	var revision uint64
+	var part string
 	c := &cobra.Command{
 		Use:   "show",
 		Short: "Print the configuration",
@@ -72,10 +92,14 @@ detect changes that others have made in the meantime.`,
 		Example: "  dhcpctl config show > dhcp.yaml\n  dhcpctl config show --revision 3",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			r, err := configchange.Revision(inv, c, revision)
+			resp, err := configchange.Text(inv, c, part, revision)
 			if err != nil {
 				return err
 			}
+			if part == "" {
+				noteOtherParts(inv, resp)
+			}
+			r := resp.GetRevision()
 			return inv.Show(r, func(bool) error {
 				_, err := io.WriteString(output.Raw(inv.Out), r.GetSource())
 				return err
@@ -83,6 +107,7 @@ detect changes that others have made in the meantime.`,
 		},
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "show this revision (default: the active one)")
+	partFlag(c, &part)
 	return inv.Reads(c)
 }
 
@@ -101,28 +126,35 @@ func problemFields(problems []configfile.Problem) []any {
 // configValidate returns the command that checks a file without contacting a node.
 func configValidate(inv *invocation.Invocation) *cobra.Command {
 	return &cobra.Command{
-		Use:   "validate FILE",
+		Use:   "validate FILE...",
 		Short: "Check a configuration file without contacting a node",
 		Long: `Check a configuration file, and show every problem with its line and column. No node is
 contacted. To see what the file would change, and its effect on leases, use dhcpctl
-config diff.`,
+config diff.
+
+Several files are checked together as the parts of one configuration. A part that uses
+the classes or option definitions of another text needs that file too.`,
 		Example: "  dhcpctl config validate dhcp.yaml",
-		Args:    cli.Exactly("FILE"),
+		Args:    cli.AtLeastOne("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			file, err := readFile(inv, args[0])
-			if err != nil {
-				return err
+			var files []configfile.File
+			for _, name := range args {
+				file, err := readFile(inv, name)
+				if err != nil {
+					return err
+				}
+				files = append(files, configfile.File{Name: sourceName(name), Text: string(file)})
 			}
-			_, problems := configfile.Decode(sourceName(args[0]), file, classify.Accept)
+			_, problems := configfile.Site{}.Decode(files, nil, classify.Accept)
 			var warnings []configfile.Problem
 			if len(problems) == 0 {
-				_, warnings = configfile.Decode(sourceName(args[0]), file, func(c *config.Config) []config.Problem {
+				_, warnings = configfile.Site{}.Decode(files, nil, func(c *config.Config) []config.Problem {
 					return append(c.Warnings(), classify.Warnings(c, nil)...)
 				})
 			}
 			fields := []output.Field{{Name: "problems", Value: problemFields(problems)},
 				{Name: "warnings", Value: problemFields(warnings)}}
-			err = inv.ShowFields(fields, func(bool) error {
+			err := inv.ShowFields(fields, func(bool) error {
 				for _, p := range problems {
 					fmt.Fprintln(inv.Err, p)
 				}
@@ -130,7 +162,7 @@ config diff.`,
 					fmt.Fprintf(inv.Err, "warning: %v\n", w)
 				}
 				if len(problems) == 0 {
-					fmt.Fprintf(inv.Out, "%s: valid\n", sourceName(args[0]))
+					fmt.Fprintf(inv.Out, "%s: valid\n", output.Join(humanize.Each(args, sourceName)))
 				}
 				return nil
 			})
@@ -166,7 +198,7 @@ The schema checks the keys and the structure. dhcpctl config validate checks the
 func configDiff(inv *invocation.Invocation) *cobra.Command {
 	var exitCode bool
 	diff := &cobra.Command{
-		Use:   "diff FILE",
+		Use:   "diff FILE...",
 		Short: "Show what a file would change",
 		Long: `Show the effects of applying the file: the settings that it would change, the changes by
 other people that it would undo, and the clients that would lose their addresses.
@@ -174,15 +206,15 @@ other people that it would undo, and the clients that would lose their addresses
 The node also checks the last message of every known client against the file, and shows
 which clients would get another address, other settings or no address, and why.`,
 		Example: "  dhcpctl config diff dhcp.yaml",
-		Args:    cli.Exactly("FILE"),
+		Args:    cli.AtLeastOne("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			source, err := readSource(inv, args[0])
+			req, err := readRequest(inv, args)
 			if err != nil {
 				return err
 			}
-			d, err := configchange.Diff(inv, c, &adminv1.DiffConfigRequest{
-				Source: source, Name: sourceName(args[0]), Rehearse: true, Interactive: inv.Interactive,
-			})
+			req.Rehearse = true
+			req.Interactive = inv.Interactive
+			d, err := configchange.Diff(inv, c, req)
 			if err != nil {
 				return err
 			}
@@ -202,7 +234,7 @@ which clients would get another address, other settings or no address, and why.`
 func configApply(inv *invocation.Invocation) *cobra.Command {
 	var e configchange.Flags
 	c := &cobra.Command{
-		Use:   "apply FILE",
+		Use:   "apply FILE...",
 		Short: "Apply a configuration file on all nodes",
 		Long: `Apply a configuration file on all nodes at once, and show the same preview as dhcpctl
 config diff. dhcpctl asks for confirmation if a client may lose its address, or if the
@@ -221,16 +253,19 @@ To find changes by others, dhcpctl compares the file with the revision that conf
 has named in the file's first line. Without that line, dhcpctl uses the revision given
 with --expect-revision, or else the last file that your account has applied. An account
 has one last file for terminals and one for scripts, so a script does not undo a file
-that somebody has applied at a terminal.`,
+that somebody has applied at a terminal.
+
+Each file replaces only the part that it names. Several files become one revision, which
+is how a subnet moves to another part.`,
 		Example: `  dhcpctl config apply dhcp.yaml --comment 'pool for floor 3'
   dhcpctl config apply dhcp.yaml --dry-run`,
-		Args: cli.Exactly("FILE"),
+		Args: cli.AtLeastOne("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			source, err := readSource(inv, args[0])
+			req, err := readRequest(inv, args)
 			if err != nil {
 				return err
 			}
-			return configchange.Apply(inv, c, &e, sourceName(args[0]), source)
+			return configchange.Change(inv, c, &e, req, filesAreActive(req.GetName()))
 		},
 	}
 	e.AddTo(c.Flags())
@@ -241,19 +276,23 @@ that somebody has applied at a terminal.`,
 
 // configHistory returns the command that lists the revisions.
 func configHistory(inv *invocation.Invocation) *cobra.Command {
-	return inv.Reads(&cobra.Command{
+	var part string
+	c := &cobra.Command{
 		Use:   "history",
 		Short: "List the last revisions",
-		Long: `List the last 32 revisions of the configuration, newest first, with time, author, changes
-and comment. With -o wide, up to ten changes of each revision are named.`,
+		Long: `List the last 32 revisions of the main text or of a part, newest first, with time, author,
+changes and comment. With -o wide, up to ten changes of each revision are named.`,
 		Example: "  dhcpctl config history",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			list := func(changes bool) (*adminv1.ListRevisionsResponse, error) {
 				return inv.API(c).ListRevisions(c.Context(),
-					&adminv1.ListRevisionsRequest{Stale: inv.Stale, Changes: changes})
+					&adminv1.ListRevisionsRequest{Stale: inv.Stale, Changes: changes, Part: part})
 			}
 			resp, err := list(false)
+			if err == nil && len(resp.GetRevisions()) > 0 {
+				err = configchange.CheckPart(part, resp.GetRevisions()[0])
+			}
 			if err != nil {
 				return err
 			}
@@ -271,12 +310,15 @@ and comment. With -o wide, up to ten changes of each revision are named.`,
 				return inv.List(&table, wide, "no configuration yet")
 			})
 		},
-	})
+	}
+	partFlag(c, &part)
+	return inv.Reads(c)
 }
 
 // configRollback returns the command that applies an earlier revision again.
 func configRollback(inv *invocation.Invocation) *cobra.Command {
 	var e configchange.Flags
+	var part string
 	c := &cobra.Command{
 		Use:   "rollback REVISION",
 		Short: "Apply an earlier revision again",
@@ -286,7 +328,8 @@ changes that others have made since that revision. In a script, add --yes to con
 Without a terminal, changes by others are undone with a warning, unless you add --protect.
 dhcpctl config history lists the revisions.
 
-A rollback does not change or restore reservations outside the configuration file.`,
+A rollback changes only the main text, or the part that --part names. It does not change
+or restore reservations outside the configuration file.`,
 		Example: "  dhcpctl config history\n  dhcpctl config rollback 3",
 		Args:    cli.Exactly("REVISION"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -294,15 +337,10 @@ A rollback does not change or restore reservations outside the configuration fil
 			if err != nil || revision == 0 {
 				return cli.Usagef(c, "REVISION %s: must be a number from dhcpctl config history", args[0])
 			}
-			old, err := configchange.Revision(inv, c, revision)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintln(inv.Err, "note: a rollback does not change or restore reservations outside the "+
-				"configuration file; dhcpctl reservation list shows all reservations")
-			return configchange.Rollback(inv, c, &e, revision, "revision "+args[0], old.GetSource())
+			return configchange.Rollback(inv, c, &e, part, revision)
 		},
 	}
+	partFlag(c, &part)
 	e.AddTo(c.Flags())
 	configchange.AddProtectFlag(c, "without a terminal, fail if changes by others would be undone")
 	return inv.Asks(c)

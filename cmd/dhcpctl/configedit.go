@@ -19,6 +19,7 @@ import (
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/internal/cli"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
 )
 
 // configEdit returns the command that changes the configuration in an editor.
@@ -43,6 +44,7 @@ undo. With --yes, the command fails instead.`,
 	}
 	c.Flags().StringVar(&j.comment, "comment", "", "reason for the change, shown by config history")
 	cli.AllowEmpty(c.Flags(), "comment")
+	partFlag(c, &j.part)
 	return inv.Asks(c)
 }
 
@@ -50,6 +52,7 @@ undo. With --yes, the command fails instead.`,
 type editJob struct {
 	inv     *invocation.Invocation
 	comment string
+	part    string
 	base    *adminv1.Revision // the revision that is edited; nil if there is no configuration yet
 	file    string
 	answers *bufio.Reader
@@ -63,9 +66,11 @@ func (j *editJob) run(c *cobra.Command) (err error) {
 	if !j.inv.Interactive && !j.inv.Yes && !j.inv.DryRun {
 		return cli.Usagef(c, "%s: needs a terminal: in a script, use dhcpctl config apply", c.CommandPath())
 	}
-	if j.base, err = configchange.Revision(j.inv, c, 0); err != nil && status.Code(err) != codes.NotFound {
+	text, err := configchange.Text(j.inv, c, j.part, 0)
+	if err != nil && (status.Code(err) != codes.NotFound || config.PartNamed(j.part) != "") {
 		return err
 	}
+	j.base = text.GetRevision()
 	folder, err := os.MkdirTemp("", "dhcpctl-edit-") // It also hides the editor's backup files from other users.
 	if err != nil {
 		return err
@@ -154,8 +159,8 @@ func (j *editJob) apply(c *cobra.Command, source string) error {
 			Overwrite:    true, // preview has already asked for confirmation.
 		})
 	if status.Code(err) == codes.FailedPrecondition {
-		if now, failed := configchange.Revision(j.inv, c, 0); failed == nil &&
-			now.GetRevision() != d.GetRevision() {
+		now, failed := configchange.Text(j.inv, c, j.part, 0)
+		if failed == nil && now.GetRevision().GetRevision() != d.GetRevision() {
 			return j.apply(c, source)
 		}
 	}
@@ -173,6 +178,10 @@ func (j *editJob) preview(c *cobra.Command, source string) (*adminv1.DiffConfigR
 	})
 	if err != nil {
 		return nil, err
+	}
+	if part := config.NameOfPart(j.part); len(d.GetParts()) > 0 && d.GetParts()[0] != part {
+		return nil, status.Errorf(codes.InvalidArgument, "%s: you are editing part %s, but the text now names "+
+			"part %s: restore the key part", j.file, part, d.GetParts()[0])
 	}
 	if err := configchange.PrintDiff(j.inv, j.inv.Err, d); err != nil {
 		return d, err

@@ -6,8 +6,9 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
-	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/internal/cli"
 	"port67/ops/exporter"
 	adminv1 "port67/proto/admin/v1"
@@ -15,20 +16,28 @@ import (
 	"port67/storage/configfile"
 )
 
+// revisionsSearched is the maximum number of revisions in which findSubnets looks.
+const revisionsSearched = 500
+
 // findSubnets reads the configuration, and gives each lease without a subnet the one that last contained it.
 // A site removes its subnets before it goes back, but Kea and Windows need the subnet of each lease, and a
 // delegated prefix lies outside of its subnet.
 func (j *exportJob) findSubnets(c *cobra.Command, leases []exporter.Lease) error {
-	history, err := j.inv.API(c).ListRevisions(c.Context(), &adminv1.ListRevisionsRequest{Stale: j.inv.Stale})
+	history, err := j.inv.API(c).ListRevisions(c.Context(),
+		&adminv1.ListRevisionsRequest{Stale: j.inv.Stale, AllParts: true, PageSize: revisionsSearched})
 	if err != nil {
 		return err
 	}
-	for age, listed := range history.GetRevisions() { // Newest first; the history fits into one page.
-		r, err := configchange.Revision(j.inv, c, listed.GetRevision())
+	for age, listed := range history.GetRevisions() { // Newest first.
+		texts, err := j.inv.API(c).GetConfig(c.Context(),
+			&adminv1.GetConfigRequest{Revision: listed.GetRevision(), Stale: j.inv.Stale, AllParts: true})
+		if status.Code(err) == codes.NotFound && age > 0 {
+			break // The main text of that time is no longer stored.
+		}
 		if err != nil {
 			return err
 		}
-		conf, problems := configfile.Decode("the active configuration", []byte(r.GetSource()))
+		conf, problems := configfile.Site{}.Decode(configfile.FilesOf(texts.GetRevision(), texts.GetParts()), nil)
 		if conf == nil && age == 0 {
 			return fmt.Errorf("%s: the node runs a newer release than this dhcpctl; use the dhcpctl of that release",
 				problems[0])

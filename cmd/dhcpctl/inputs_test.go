@@ -50,6 +50,10 @@ func TestInputs_AreNotDropped(t *testing.T) {
 		"reservation add --address: empty":   "the cluster chooses no address",
 		"reservation update --option: empty": "an empty value clears the field",
 	}
+	for _, flag := range []string{"dns-server", "exclude", "lease", "name", "relay", "router"} {
+		intended["subnet update --"+flag+": empty"] = "an empty value clears the field"
+	}
+	intended["user update --part: empty"] = "an empty value clears the field"
 	for _, f := range reservationapi.Fields() {
 		if _, isSwitch := f.In(&adminv1.Reservation{}).(*bool); !isSwitch {
 			intended["reservation update --"+flagOf(f)+": empty"] = "an empty value clears the field"

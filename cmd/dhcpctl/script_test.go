@@ -142,6 +142,7 @@ func scriptLevel(script string) uint32 {
 		"import-unfinalized": feature.LeasesFirst - 1,
 		"name":               feature.Zones - 1,
 		"others":             feature.Records - 1,
+		"parts":              feature.Parts - 1,
 		"reservation_record": feature.AddedHosts - 1,
 		"source":             feature.Sources - 1,
 		"sync-levels":        feature.GUIDs - 1,
@@ -389,6 +390,7 @@ func TestFlags_OfWhatChanges(t *testing.T) {
 		"dhcpctl import kea", "dhcpctl import isc", "dhcpctl import microsoft", "dhcpctl import dnsmasq", "dhcpctl import csv", "dhcpctl user delete", "dhcpctl probe", "dhcpctl load",
 		"dhcpctl cluster forget-old", "dhcpctl subnet add", "dhcpctl subnet delete", "dhcpctl reservation add", "dhcpctl reservation update",
 		"dhcpctl block add", "dhcpctl block delete", "dhcpctl cluster recovery confirm",
+		"dhcpctl config delete", "dhcpctl subnet update",
 	}
 	doctest.Every(commandTree(), func(c *cobra.Command) {
 		if c.HasSubCommands() {

@@ -2,19 +2,20 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
+	"port67/internal/csvfile"
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/diag/checks"
@@ -26,14 +27,15 @@ const subnetPage = 1000
 
 // subnetNoun returns the commands for subnets.
 func subnetNoun(inv *invocation.Invocation) *cobra.Command {
-	return cli.Noun("subnet", "Show subnets and their usage, and add or delete subnets",
-		"Show subnets and their usage, and add or delete subnets.\nTo change a subnet, use dhcpctl config edit.",
-		subnetList(inv), subnetShow(inv), subnetAdd(inv), subnetDelete(inv))
+	return cli.Noun("subnet", "Show subnets and their usage, and add, change or delete subnets",
+		"Show subnets and their usage, and add, change or delete subnets.\n"+
+			"For settings that have no flag, use dhcpctl config edit.",
+		subnetList(inv), subnetShow(inv), subnetAdd(inv), subnetUpdate(inv), subnetDelete(inv))
 }
 
 // subnetList returns the command that lists subnets.
 func subnetList(inv *invocation.Invocation) *cobra.Command {
-	return inv.Reads(&cobra.Command{
+	return inv.Reads(invocation.Tabular(&cobra.Command{
 		Use:   "list",
 		Short: "List subnets with their usage",
 		Long: `List subnets with their usage. If clients get no address because the pools are full,
@@ -47,13 +49,15 @@ subnet. That line counts prefixes instead of addresses.
   DECLINED    out of service, because they were found in use, or quarantined by an operator
   RELEASED    released, but still booked for their last client; early-reuse: on avoids this
   FORECAST    when the subnet will be full if usage grows as before; - if it is too early to say
+  PEAK        (-o wide) the highest USED in the last seven days, measured once a minute
   RANDOM-MAC  (-o wide) used by clients with random hardware addresses, which leave unused leases
               behind; a short lease time for the class random-mac helps
 
 The forecast is a linear extrapolation of the usage that the node has observed for at
 least 15 minutes and at most a week (OBSERVED). It does not take working hours into
-account.`,
+account. Unlike the forecast, the peak survives a restart of the node.`,
 		Example: `  dhcpctl subnet list
+  dhcpctl subnet list -o csv > usage.csv
   dhcpctl subnet list -o json | jq '.subnets[] | select(.usage.free < 10)'`,
 		Args: cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -61,9 +65,12 @@ account.`,
 			if err != nil {
 				return err
 			}
+			if inv.Format == invocation.FormatCSV {
+				return writeSubnetTable(inv.Out, all.GetSubnets())
+			}
 			return inv.Show(all, func(wide bool) error { return subnetTable(inv, all.GetSubnets(), wide) })
 		},
-	})
+	}))
 }
 
 // allSubnets fetches all pages of the subnet list.
@@ -105,22 +112,25 @@ func subnetTable(inv *invocation.Invocation, subnets []*adminv1.Subnet, wide boo
 	}
 	table := output.Table{Columns: []string{
 		"SUBNET", "SIZE", "USED", "FREE", "DECLINED", "RELEASED", "USE", "FORECAST", "+OBSERVED", "+BOUND",
-		"+RANDOM-MAC", "+RESERVATIONS", "+POOLS", "+SHARED-NETWORK", name,
+		"+RANDOM-MAC", "+RESERVATIONS", "+POOLS", "+SHARED-NETWORK", name, "+PART", "+PEAK", "+PEAK-TIME",
 	}}
 	for _, s := range subnets {
 		u := s.GetUsage()
+		peak, peakTime := describePeak(s.GetPeak())
 		table.Add(s.GetPrefix(), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
 			u.GetReleased(), percent(u), forecast(s.GetForecast()), observed(s.GetForecast()), u.GetBound(),
 			u.GetRandomMac(), s.GetReservationCount(), len(s.GetPools()), output.OrNone(s.GetSharedNetwork()),
-			output.OrNone(s.GetName()))
+			output.OrNone(s.GetName()), config.NameOfPart(s.GetPart()), peak, peakTime)
 		for _, p := range s.GetPools() {
 			if p.GetLength() == 0 {
 				continue
 			}
 			u := p.GetUsage()
+			peak, peakTime := describePeak(p.GetPeak())
 			table.Add("  "+describePool(p), amount(u.GetSize()), u.GetUsed(), amount(u.GetFree()), u.GetDeclined(),
 				u.GetReleased(), percent(u), forecast(p.GetForecast()), observed(p.GetForecast()), u.GetBound(),
-				output.None, output.None, output.None, output.OrNone(s.GetSharedNetwork()), output.OrNone(p.GetName()))
+				output.None, output.None, output.None, output.OrNone(s.GetSharedNetwork()), output.OrNone(p.GetName()),
+				config.NameOfPart(s.GetPart()), peak, peakTime)
 		}
 	}
 	if err := table.Print(inv.Out, wide); err != nil {
@@ -132,6 +142,49 @@ func subnetTable(inv *invocation.Invocation, subnets []*adminv1.Subnet, wide boo
 		}
 	}
 	return nil
+}
+
+// describePeak returns the cells for a peak and its time.
+func describePeak(p *adminv1.Peak) (used, at string) {
+	switch {
+	case p == nil:
+		return output.None, output.None
+	case p.GetUsed() == 0:
+		return "0", output.None
+	}
+	return fmt.Sprint(p.GetUsed()), output.Clock(p.GetTime())
+}
+
+// writeSubnetTable writes a row for each subnet, and for each pool that delegates prefixes.
+func writeSubnetTable(w io.Writer, subnets []*adminv1.Subnet) error {
+	rows := [][]string{{
+		"prefix", "prefix_pool", "name", "part", "shared_network", "reservations", "size", "used", "free", "bound",
+		"declined", "released", "peak", "peak_time", "peak_observed_seconds", "note",
+	}}
+	counts := func(u *adminv1.Usage, p *adminv1.Peak) []string {
+		cells := humanize.Each([]uint64{
+			u.GetSize(), u.GetUsed(), u.GetFree(), u.GetBound(), u.GetDeclined(), u.GetReleased(),
+		}, func(n uint64) string { return strconv.FormatUint(n, 10) })
+		if p == nil {
+			return append(cells, "", "", "")
+		}
+		return append(cells, fmt.Sprint(p.GetUsed()), p.GetTime().AsTime().Format(time.RFC3339),
+			fmt.Sprint(p.GetObserved().GetSeconds()))
+	}
+	for _, s := range subnets {
+		part := config.NameOfPart(s.GetPart())
+		rows = append(rows, slices.Concat(
+			[]string{s.GetPrefix(), "", s.GetName(), part, s.GetSharedNetwork(), fmt.Sprint(s.GetReservationCount())},
+			counts(s.GetUsage(), s.GetPeak()), []string{s.GetNote()}))
+		for _, p := range s.GetPools() {
+			if p.GetLength() > 0 {
+				rows = append(rows, slices.Concat(
+					[]string{s.GetPrefix(), p.GetRange(), p.GetName(), part, s.GetSharedNetwork(), ""},
+					counts(p.GetUsage(), p.GetPeak()), []string{p.GetNote()}))
+			}
+		}
+	}
+	return csvfile.Write(w, rows)
 }
 
 // isFullByDesign reports whether s has only pools of one address or prefix. Such a subnet needs no advice,
@@ -268,6 +321,7 @@ func subnetPairs(inv *invocation.Invocation, s *adminv1.Subnet) error {
 	p.Add("subnet", s.GetPrefix())
 	p.Add("name", s.GetName())
 	p.Add("note", s.GetNote())
+	p.Add("part", s.GetPart())
 	p.Add("shared network", s.GetSharedNetwork())
 	p.Add("relays", output.Join(s.GetRelays()))
 	if a := s.GetServiceAddress(); a != "" {
@@ -393,163 +447,4 @@ func switches(p *output.Pairs, set *adminv1.EffectiveSettings) {
 // permille formats a value in thousandths as a percentage.
 func permille(n uint32) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", n/10, n%10), ".0") + "%"
-}
-
-// subnetAdd returns the command that adds a subnet to the text of the configuration.
-func subnetAdd(inv *invocation.Invocation) *cobra.Command {
-	req, options := &adminv1.DraftSubnetRequest{Options: map[string]string{}}, &adminv1.Reservation{}
-	var e configchange.Flags
-	c := &cobra.Command{
-		Use:   "add NETWORK",
-		Short: "Add a subnet",
-		Long: `Add a subnet to the configuration, and show the same preview as dhcpctl config apply.
-The rest of the configuration's text is unchanged. Without --pool, only reserved devices
-get an address.`,
-		Example: "  dhcpctl subnet add 10.70.0.0/24 --name Annex --pool 10.70.0.100-10.70.0.199 --router 10.70.0.1",
-		Args:    cli.Exactly("NETWORK"),
-		RunE: func(c *cobra.Command, args []string) error {
-			req.Prefix = args[0]
-			req.SingleLeaseTime = c.Flags().Changed("lease")
-			for _, o := range options.GetOptions() {
-				req.Options[o.GetName()] = o.GetValue()
-			}
-			draft, err := inv.APIWithin(c, waitEdit).DraftSubnet(c.Context(), req)
-			if err != nil {
-				return err
-			}
-			return configchange.Apply(inv, c, &e, "subnet "+args[0], e.BasedOn(c, draft))
-		},
-	}
-	f := c.Flags()
-	f.StringVar(&req.Name, "name", "", "name of the subnet")
-	f.StringVar(&req.Note, "note", "", "free-text note")
-	f.StringSliceVar(&req.Pools, "pool", nil, "range of addresses for clients; may be repeated")
-	f.StringSliceVar(&req.Exclude, "exclude", nil, "addresses that the pools never assign; may be repeated")
-	f.StringSliceVar(&req.Routers, "router", nil, "address of a router; may be repeated")
-	f.StringSliceVar(&req.DnsServers, "dns-server", nil, "address of a DNS server; may be repeated")
-	f.StringSliceVar(&req.Relays, "relay", nil, "accept only this relay agent; may be repeated")
-	f.StringVar(&req.LeaseTime, "lease", "", "default and maximum lease time, such as 8h (default: inherited)")
-	cli.AllowEmpty(f, "name", "note")
-	optionFlag(f, options)
-	e.AddTo(f)
-	return inv.Asks(c)
-}
-
-// subnetDelete returns the command that removes a subnet.
-func subnetDelete(inv *invocation.Invocation) *cobra.Command {
-	var e configchange.Flags
-	var withRecords bool
-	c := &cobra.Command{
-		Use:   "delete SUBNET",
-		Short: "Delete a subnet",
-		Long: `Remove a subnet from the configuration, and show the same preview as dhcpctl config apply.
-SUBNET is a prefix or a name. Leases stay until their bookings end.
-
-The subnet's reservations outside the configuration file stay, and apply again if the
-subnet returns. --with-reservations deletes them after a confirmation, except those that
-belong to a reservation source. config rollback does not restore them.`,
-		Example: "  dhcpctl subnet delete 10.68.0.0/24 --dry-run",
-		Args:    cli.Exactly("SUBNET"),
-		RunE: func(c *cobra.Command, args []string) error {
-			draft, err := inv.APIWithin(c, waitEdit).DraftSubnet(c.Context(),
-				&adminv1.DraftSubnetRequest{Prefix: args[0], Delete: true})
-			if err != nil {
-				return err
-			}
-			source := e.BasedOn(c, draft)
-			if withRecords {
-				return deleteWithRecords(inv, c, &e, args[0], source)
-			}
-			name := "subnet " + args[0]
-			return configchange.ApplyAs(inv, c, &e, name, source, name+" deleted")
-		},
-	}
-	c.Flags().BoolVar(&withRecords, "with-reservations", false,
-		"also delete the subnet's reservations outside the configuration file")
-	e.AddTo(c.Flags())
-	return inv.Asks(c)
-}
-
-// deleteWithRecords applies source, which lacks the subnet. It checks the deletion of the subnet's records
-// first, and deletes them last, so that a refusal of either step changes nothing.
-func deleteWithRecords(inv *invocation.Invocation, c *cobra.Command, e *configchange.Flags,
-	subnet, source string,
-) error {
-	listed, err := allReservations(inv, c, subnet, "")
-	if err != nil {
-		return err
-	}
-	var changes []*adminv1.ReservationChange
-	for _, r := range listed.GetReservations() {
-		if r.GetNumber() != 0 && r.GetSource() == "" {
-			seen := &adminv1.Reservation{Number: r.GetNumber(), RecordRevision: r.GetRecordRevision()}
-			changes = append(changes, &adminv1.ReservationChange{Reservation: seen, Delete: true})
-		}
-	}
-	name := "subnet " + subnet
-	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.Expected(c)}
-	return configchange.Replace(inv, c, e, diff,
-		func(expected *uint64, dry bool) (configchange.Response, error) {
-			if len(changes) > 0 {
-				records := output.Count(uint64(len(changes)), "reservation") + " outside the file"
-				fmt.Fprintf(inv.Err, "note: this command also deletes %s instead of leaving any without a subnet; "+
-					"a rollback does not restore reservations outside the file\n", records)
-				if err := inv.Confirm(c, "Delete %s and %s?", name, records); err != nil {
-					return nil, err
-				}
-			}
-			if err := sendDeletions(inv, c, changes, true); err != nil {
-				return nil, fmt.Errorf("nothing was deleted: %w", err)
-			}
-			resp, err := inv.APIWithin(c, configchange.Timeout(source)).ApplyConfig(c.Context(),
-				&adminv1.ApplyConfigRequest{
-					Source: source, Name: name, Comment: e.Comment, ExpectedRevision: expected, ValidateOnly: dry,
-					Overwrite: true, // Replace has already asked for confirmation.
-				})
-			if err != nil || dry {
-				return resp, err
-			}
-			if err := deleteRemaining(inv, c, changes); err != nil {
-				return nil, fmt.Errorf("%s is deleted, but dhcpctl status names reservations that remain: %w", name, err)
-			}
-			return resp, nil
-		}, name+" deleted")
-}
-
-// deleteRemaining sends the deletions whose records still exist. A record that has gone since the check would
-// make the node refuse all other deletions.
-func deleteRemaining(inv *invocation.Invocation, c *cobra.Command, deletions []*adminv1.ReservationChange,
-) error {
-	if len(deletions) == 0 {
-		return nil
-	}
-	listed, err := allReservations(inv, c, "", "")
-	if err != nil {
-		return err
-	}
-	exists := make(map[uint64]bool)
-	for _, r := range listed.GetReservations() {
-		exists[r.GetNumber()] = true
-	}
-	deletions = slices.DeleteFunc(deletions, func(d *adminv1.ReservationChange) bool {
-		return !exists[d.GetReservation().GetNumber()]
-	})
-	return sendDeletions(inv, c, deletions, false)
-}
-
-// sendDeletions deletes records. With dry, it only checks the deletions.
-func sendDeletions(inv *invocation.Invocation, c *cobra.Command, deletions []*adminv1.ReservationChange,
-	dry bool,
-) error {
-	for some := range slices.Chunk(deletions, reservationPage) {
-		resp, err := inv.APIWithin(c, waitEdit).ChangeReservations(c.Context(),
-			&adminv1.ChangeReservationsRequest{Changes: some, ValidateOnly: dry})
-		if err != nil {
-			return err
-		}
-		if problems := resp.GetProblems(); len(problems) > 0 {
-			return errors.New(problems[0].GetText())
-		}
-	}
-	return nil
 }

@@ -16,9 +16,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/dhcpctl/output"
 	"port67/cmd/internal/cli"
@@ -72,7 +75,7 @@ func userList(inv *invocation.Invocation) *cobra.Command {
 				return err
 			}
 			return inv.Show(all, func(wide bool) error {
-				table := output.Table{Columns: []string{"USER", "ROLE", "SUBNETS", "PASSWORD", "STATUS"}}
+				table := output.Table{Columns: []string{"USER", "ROLE", "SUBNETS", "PASSWORD", "STATUS", "+PARTS"}}
 				for _, a := range all.GetAccounts() {
 					password, status := output.None, "enabled"
 					if a.GetHasPassword() {
@@ -82,7 +85,7 @@ func userList(inv *invocation.Invocation) *cobra.Command {
 						status = "disabled"
 					}
 					table.Add(a.GetName(), roleWord(a.GetRole()), nameOr(output.Join(a.GetSubnets()), "all"), password,
-						status)
+						status, output.OrNone(output.Join(a.GetParts())))
 				}
 				return table.Print(inv.Out, wide)
 			})
@@ -90,9 +93,11 @@ func userList(inv *invocation.Invocation) *cobra.Command {
 	}
 }
 
+const partsUsage = "let an editor with --subnet write this part of the configuration; may be repeated"
+
 func userAdd(inv *invocation.Invocation) *cobra.Command {
 	var role, file string
-	var subnets []string
+	var subnets, parts []string
 	var without bool
 	c := &cobra.Command{
 		Use:   "add NAME",
@@ -110,6 +115,12 @@ programs.
 			if err != nil {
 				return err
 			}
+			if len(parts) > 0 { // A node without parts would create the account without them.
+				_, err := inv.API(c).ListConfigParts(c.Context(), &adminv1.ListConfigPartsRequest{Stale: true})
+				if status.Code(err) == codes.Unimplemented {
+					return configchange.ErrNoParts
+				}
+			}
 			password := ""
 			if !without {
 				if password, err = readPassword(inv, c, file, "Password for "+args[0]); err != nil {
@@ -117,7 +128,7 @@ programs.
 				}
 			}
 			resp, err := inv.API(c).CreateAccount(c.Context(), &adminv1.CreateAccountRequest{
-				Account:  &adminv1.Account{Name: args[0], Role: r, Subnets: subnets},
+				Account:  &adminv1.Account{Name: args[0], Role: r, Subnets: subnets, Parts: parts},
 				Password: password, ValidateOnly: inv.DryRun,
 			})
 			if err != nil {
@@ -129,6 +140,8 @@ programs.
 	c.Flags().StringVar(&role, "role", "viewer", "role: viewer, operator, editor or administrator")
 	c.Flags().StringSliceVar(&subnets, "subnet", nil,
 		"allow changes only to leases and reservations in this subnet; may be repeated")
+	c.Flags().StringSliceVar(&parts, "part", nil, partsUsage)
+	cli.Requires(c.Flags(), "part", "subnet")
 	c.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this file")
 	c.Flags().BoolVar(&without, "no-password", false, "create an account without a password")
 	cli.Excludes(c.Flags(), "no-password", "password-file")
@@ -142,9 +155,9 @@ func userUpdate(inv *invocation.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "update NAME",
 		Short: "Change an account",
-		Long: `Change the role, the subnets or the status of an account. Only the fields for which you
-give a flag are changed. --disabled takes effect at once: the account's logins, tokens and
-certificates are refused.
+		Long: `Change the role, the subnets, the parts or the status of an account. Only the fields for
+which you give a flag are changed. --disabled takes effect at once: the account's logins,
+tokens and certificates are refused.
 
 After you raise the role, the user must log in again, because a login keeps the role that
 it began with. If an account is restricted to a subnet and the subnet gets another mask,
@@ -157,7 +170,9 @@ the account stays restricted to the old range of addresses.`,
 				return err
 			}
 			mask := &fieldmaskpb.FieldMask{}
-			for flag, field := range map[string]string{"role": "role", "subnet": "subnets", "disabled": "disabled"} {
+			for flag, field := range map[string]string{
+				"role": "role", "subnet": "subnets", "part": "parts", "disabled": "disabled",
+			} {
 				if c.Flags().Changed(flag) {
 					mask.Paths = append(mask.Paths, field)
 				}
@@ -166,8 +181,8 @@ the account stays restricted to the old range of addresses.`,
 				mask.Paths = append(mask.Paths, "subnets")
 			}
 			if len(mask.GetPaths()) == 0 {
-				return cli.Usagef(c, "%s: nothing to change: give --role, --subnet, --all-subnets or --disabled",
-					c.CommandPath())
+				return cli.Usagef(c, "%s: nothing to change: give --role, --subnet, --all-subnets, --part or "+
+					"--disabled", c.CommandPath())
 			}
 			a.Name = args[0]
 			resp, err := inv.API(c).UpdateAccount(c.Context(),
@@ -183,6 +198,9 @@ the account stays restricted to the old range of addresses.`,
 		"allow changes only to leases and reservations in this subnet; may be repeated")
 	c.Flags().BoolVar(&allSubnets, "all-subnets", false, "remove the restriction to subnets")
 	cli.Excludes(c.Flags(), "all-subnets", "subnet")
+	c.Flags().StringSliceVar(&a.Parts, "part", nil, partsUsage+"; an empty value removes all")
+	cli.AllowEmpty(c.Flags(), "part")
+	cli.Excludes(c.Flags(), "all-subnets", "part")
 	c.Flags().BoolVar(&a.Disabled, "disabled", false, "disable the account; --disabled=false enables it again")
 	return inv.Changes(c)
 }

@@ -42,7 +42,7 @@ func TestAwait_GoesOnAfterInit(t *testing.T) {
 	case e := <-ended:
 		t.Fatalf("without a node it did not wait: %+v", e)
 	}
-	if _, err := createCluster(s, "", nil, nil); err != nil {
+	if _, err := createCluster(s, nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	if e := <-ended; !e.there || e.err != nil {

@@ -24,6 +24,7 @@ import (
 	"port67/cluster/logcodec"
 	"port67/cmd/internal/cli"
 	"port67/cmd/port67d/node"
+	"port67/internal/humanize"
 	"port67/internal/readtext"
 	"port67/internal/shellquote"
 	"port67/internal/textfile"
@@ -55,8 +56,8 @@ served, until you run dhcpctl cluster recovery confirm.`,
 		PreRunE: checkRestoreFlags,
 	}
 	settings := nodeFlags(cmd)
-	file := cmd.Flags().String("config", "", "configuration of the cluster (default: none; use dhcpctl config "+
-		"apply later)")
+	names := cmd.Flags().StringArray("config", nil, "configuration of the cluster; repeat it for parts "+
+		"(default: none; use dhcpctl config apply later)")
 	archive := cmd.Flags().String("restore", "",
 		"restore from this backup and the incremental backups next to it, or from a data folder")
 	wish := backup.RestoreOptions{Decode: logcodec.Decode}
@@ -76,26 +77,23 @@ served, until you run dhcpctl cluster recovery confirm.`,
 		if err != nil {
 			return err
 		}
-		var source string
-		var conf *config.Config
-		if *file != "" {
-			if source, conf, err = readConfig(*file); err != nil {
-				return err
-			}
-		}
 		old, from, err := readOld(cmd, &s, *archive, wish)
+		if err != nil {
+			return err
+		}
+		first, err := readFirstConfig(old, withoutEmpty(*names)...)
 		if err != nil {
 			return err
 		}
 		if old != nil {
 			old.ConfirmAhead(trusted)
-			return restoreCluster(cmd, s, source, conf, old, from)
+			return restoreCluster(cmd, s, first, old, from)
 		}
-		founded, err := createCluster(s, source, conf, nil)
+		founded, err := createCluster(s, first, nil)
 		if err != nil {
 			return err
 		}
-		return printCreated(cmd, s, founded, conf != nil)
+		return printCreated(cmd, s, founded, first != nil)
 	}
 	return cmd
 }
@@ -133,33 +131,70 @@ func restore(file string, wish backup.RestoreOptions, line *cli.Progress) (*back
 	return backup.Restore(file, wish)
 }
 
-// readConfig reads and validates a configuration file. The error lists all problems.
-func readConfig(file string) (source string, conf *config.Config, err error) {
-	b, err := readtext.Bytes(file, readtext.Document)
-	if err != nil {
-		return "", nil, fmt.Errorf("configuration: %w", err)
+// readConfig reads and validates the texts of a configuration. They replace their parts of site. The error
+// lists all problems.
+func readConfig(site configfile.Site, names ...string,
+) (files []configfile.File, conf *config.Config, err error) {
+	var problems []configfile.Problem
+	for _, name := range names {
+		b, err := readtext.Bytes(name, readtext.Document)
+		if err != nil {
+			return nil, nil, fmt.Errorf("configuration: %w", err)
+		}
+		if len(b) == 0 {
+			return nil, nil, fmt.Errorf("%s: the file is empty: no client would be served", name)
+		}
+		source, found := configfile.Text(name, b)
+		files = append(files, configfile.File{Name: name, Text: source})
+		problems = append(problems, found...)
 	}
-	if len(b) == 0 {
-		return "", nil, fmt.Errorf("%s: the file is empty: no client would be served", file)
-	}
-	source, problems := configfile.Text(file, b)
 	if len(problems) == 0 {
-		conf, problems = configfile.Decode(file, []byte(source), classify.Accept)
+		conf, problems = site.Decode(files, nil, classify.Accept)
 	}
 	if len(problems) > 0 {
-		lines := make([]string, len(problems))
-		for i, p := range problems {
-			lines[i] = p.String()
-		}
-		return "", nil, errors.New(strings.Join(lines, "\n"))
+		return nil, nil, errors.New(strings.Join(humanize.Each(problems, configfile.Problem.String), "\n"))
 	}
 	for owner, url := range conf.SecretURLs() {
 		if config.HasHiddenPath(*url) {
-			return "", nil, fmt.Errorf("%s: %v: %s in its url stands for a hidden path: write the whole URL", file,
-				owner, config.HiddenPath)
+			return nil, nil, fmt.Errorf("%s: %v: %s in its url stands for a hidden path: write the whole URL",
+				strings.Join(names, ", "), owner, config.HiddenPath)
 		}
 	}
-	return source, conf, nil
+	return files, conf, nil
+}
+
+// withoutEmpty drops the empty values of --config, which scripts pass for "none".
+func withoutEmpty(names []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+}
+
+// readFirstConfig reads the texts of a new cluster. It returns nil if there are none. If old is not nil, the
+// cluster keeps the parts that the texts do not replace.
+func readFirstConfig(old *storage.State, names ...string) (*cluster.FirstConfig, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	var site configfile.Site
+	first := &cluster.FirstConfig{Source: configfile.EmptyMain, Author: authorOfInit()}
+	if old != nil && storage.ViewOf(old).Config() != nil {
+		v := storage.ViewOf(old)
+		site.Config = v.Config().Config
+		site.Stored = func(part string) string { return v.Part(part).Current().Source }
+		first.Source = ""
+	}
+	files, conf, err := readConfig(site, names...)
+	if err != nil {
+		return nil, err
+	}
+	first.Config = conf
+	for _, f := range files {
+		if f.Part == "" {
+			first.Source = f.Text
+		} else {
+			first.Parts = append(first.Parts, storage.PartText{Part: f.Part, Source: f.Text})
+		}
+	}
+	return first, nil
 }
 
 func joinCommand() *cobra.Command {
@@ -319,19 +354,21 @@ does not hold.`,
 		Example: "  port67d check --config dhcp.yaml\n  port67d check --expect expect.yaml",
 	}
 	settings, expect := nodeFlags(cmd), expectFlags(cmd)
-	file := cmd.Flags().String("config", "", "configuration to check")
+	names := cmd.Flags().StringArray("config", nil,
+		"configuration to check; repeat it for a configuration with parts")
 	foreign := cmd.Flags().String("kea", "", "check whether this Kea configuration file can be imported")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var wrong []error
 		var served []net.Interface // empty without a node file
 		out := cmd.OutOrStdout()
-		if err := expect.complete(file); err != nil {
+		*names = withoutEmpty(*names)
+		if err := expect.complete(names); err != nil {
 			return err
 		}
 		// With only --config, --expect or --kea, the node file is checked only if it exists.
 		node := cmd.Flags().Lookup("node")
 		_, statErr := os.Stat(node.Value.String())
-		if *file+*foreign == "" || node.Changed || statErr == nil {
+		if len(*names) == 0 && *foreign == "" || node.Changed || statErr == nil {
 			s, err := settings()
 			if s.Warning != "" {
 				fmt.Fprintf(out, "warning: %s\n", s.Warning)
@@ -347,18 +384,8 @@ does not hold.`,
 				served = servedHere(s)
 			}
 		}
-		if *file != "" {
-			source, conf, err := readConfig(*file)
-			if wrong = append(wrong, err); err == nil {
-				_, warnings := configfile.Decode(*file, []byte(source), func(c *config.Config) []config.Problem {
-					return slices.Concat(c.Warnings(), classify.Warnings(c, nil), interfaceWarnings(c, served))
-				})
-				for _, w := range warnings {
-					fmt.Fprintf(out, "warning: %v\n", w)
-				}
-				fmt.Fprintf(out, "%s: good\n", *file)
-				wrong = append(wrong, expect.check(out, *file, conf))
-			}
+		if len(*names) > 0 {
+			wrong = append(wrong, checkConfig(out, *names, served, expect))
 		}
 		if *foreign != "" {
 			wrong = append(wrong, checkKea(out, *foreign))
@@ -366,6 +393,24 @@ does not hold.`,
 		return cmp.Or(errors.Join(wrong...), expect.unmet)
 	}
 	return cmd
+}
+
+// checkConfig returns the problems of the texts of a configuration. Otherwise it prints their warnings, and
+// tests the expectations.
+func checkConfig(out io.Writer, names []string, served []net.Interface, expect *expectJob) error {
+	files, conf, err := readConfig(configfile.Site{}, names...)
+	if err != nil {
+		return err
+	}
+	_, warnings := configfile.Site{}.Decode(files, nil, func(c *config.Config) []config.Problem {
+		return slices.Concat(c.Warnings(), classify.Warnings(c, nil), interfaceWarnings(c, served))
+	})
+	for _, w := range warnings {
+		fmt.Fprintf(out, "warning: %v\n", w)
+	}
+	name := strings.Join(names, ", ")
+	fmt.Fprintf(out, "%s: good\n", name)
+	return expect.check(out, name, conf)
 }
 
 // checkStart returns the reasons why the node s would not start on this host, and prints warnings.

@@ -120,9 +120,9 @@ func createSample(s node.Settings, dir, sample string) error {
 	if err := os.WriteFile(file, []byte(sample), 0o600); err != nil {
 		return err
 	}
-	source, conf, err := readConfig(file)
+	first, err := readFirstConfig(nil, file)
 	if err == nil {
-		_, err = createCluster(s, source, conf, nil)
+		_, err = createCluster(s, first, nil)
 	}
 	return err
 }

@@ -37,13 +37,14 @@ func expectFlags(cmd *cobra.Command) *expectJob {
 }
 
 // complete validates the flags, and sets the default of the configuration file.
-func (j *expectJob) complete(configuration *string) error {
+func (j *expectJob) complete(configuration *[]string) error {
 	switch {
 	case j.file == "" && j.reservations != "":
 		return usage(errors.New("the file of expectations is missing: name it with --expect"))
-	case j.file != "" && *configuration == "":
-		*configuration = filepath.Join(filepath.Dir(j.file), "dhcp.yaml")
-		if _, err := os.Stat(*configuration); err != nil {
+	case j.file != "" && len(*configuration) == 0:
+		beside := filepath.Join(filepath.Dir(j.file), "dhcp.yaml")
+		*configuration = []string{beside}
+		if _, err := os.Stat(beside); err != nil {
 			return fmt.Errorf("%s has no dhcp.yaml next to it: name the configuration with --config", j.file)
 		}
 	}

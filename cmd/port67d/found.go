@@ -16,17 +16,13 @@ import (
 	"port67/cluster"
 	"port67/cmd/port67d/node"
 	"port67/storage"
-	"port67/storage/config"
 	"port67/storage/lease"
 )
 
-// createCluster creates a new single-node cluster for the node that s describes. conf is the first
-// configuration, and old is the restored state to continue from. Both may be nil.
-func createCluster(s node.Settings, source string, conf *config.Config, old *storage.State) (cluster.FoundResult, error) {
-	var first *cluster.FirstConfig
-	if conf != nil {
-		first = &cluster.FirstConfig{Config: conf, Source: source, Author: authorOfInit()}
-	}
+// createCluster creates a new single-node cluster for the node that s describes. old is the restored state to
+// continue from. It may be nil, and so may first.
+func createCluster(s node.Settings, first *cluster.FirstConfig, old *storage.State,
+) (cluster.FoundResult, error) {
 	if old != nil {
 		return cluster.Revive(s.Data, node.Info(s, version(), nil), first, old)
 	}
@@ -35,11 +31,11 @@ func createCluster(s node.Settings, source string, conf *config.Config, old *sto
 
 // restoreCluster is createCluster for a restored state, and prints the result. from describes the origin of
 // old.
-func restoreCluster(cmd *cobra.Command, s node.Settings, source string, conf *config.Config, old *storage.State,
+func restoreCluster(cmd *cobra.Command, s node.Settings, first *cluster.FirstConfig, old *storage.State,
 	from string,
 ) error {
 	saved := storage.ViewOf(old).Accounts()
-	founded, err := createCluster(s, source, conf, old)
+	founded, err := createCluster(s, first, old)
 	if err != nil {
 		return err
 	}

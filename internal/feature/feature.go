@@ -248,4 +248,9 @@ const (
 	Minorities = 12
 	// ReturnEvents reports a client as bound, not as renewed, if its booking had ended.
 	ReturnEvents = 12
+	// Parts adds the named parts of the configuration, each with its own history, and the accounts that may
+	// write them.
+	Parts = 12
+	// GeneratedNames adds the key ddns.generate.
+	GeneratedNames = 12
 )

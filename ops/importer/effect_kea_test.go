@@ -80,7 +80,6 @@ func TestEffects_Kea4(t *testing.T) {
 		},
 		"the start of the file name identifies a hook":         {"*.library"},
 		"the report names each address that is reserved twice": {"*.ip-reservations-unique"},
-		"the report names ddns-replace-client-name":            {"*.ddns-generated-prefix"},
 		"ddns-conflict-resolution-mode takes precedence":       {"*.ddns-use-conflict-resolution"},
 		"the value is the default": {
 			"Dhcp4.reservations-in-subnet: removed", "Dhcp4.ddns-send-updates: removed", "Dhcp4.*.space: removed",

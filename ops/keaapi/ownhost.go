@@ -29,16 +29,20 @@ const editsMax = 5
 func (s *server) configure(ctx context.Context, n *newHost, old *config.Reservation) (err error) {
 	for range editsMax {
 		var now *adminv1.GetConfigResponse
-		if now, err = s.configs.GetConfig(ctx, &adminv1.GetConfigRequest{}); err != nil {
+		if now, err = s.configs.GetConfig(ctx, &adminv1.GetConfigRequest{AllParts: true}); err != nil {
 			return err
 		}
-		revision := now.GetRevision()
 		var text string
-		if text, err = withReservation(ctx, revision.GetSource(), n, old); err != nil {
+		files := configfile.FilesOf(now.GetRevision(), now.GetParts())
+		if text, err = withReservation(ctx, files, n, old); err != nil {
 			return err
+		}
+		seen := now.GetRevision().GetRevision()
+		for _, part := range now.GetParts() {
+			seen = max(seen, part.GetRevision())
 		}
 		_, err = s.configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{
-			Source: text, ExpectedRevision: &revision.Revision, Comment: n.said.name,
+			Source: text, ExpectedRevision: &seen, Comment: n.said.name,
 		})
 		if status.Code(err) != codes.FailedPrecondition {
 			break
@@ -47,18 +51,18 @@ func (s *server) configure(ctx context.Context, n *newHost, old *config.Reservat
 	return err
 }
 
-// withReservation returns the text of a configuration with the reservation of n, added or in place of
+// withReservation returns the text of the subnet's part with the reservation of n, added or in place of
 // replaced.
-func withReservation(ctx context.Context, text string, n *newHost, replaced *config.Reservation,
+func withReservation(ctx context.Context, files []configfile.File, n *newHost, replaced *config.Reservation,
 ) (string, error) {
 	const copies = 3 // the old and the new configuration, and the check of the new text
 	ctx, release := memlimit.Step(ctx)
 	defer release()
-	if err := reserveText(ctx, text, copies); err != nil {
+	if err := reserveTexts(ctx, files, copies); err != nil {
 		return "", err
 	}
-	old, problems := configfile.Decode("the active configuration", []byte(text))
-	updated, _ := configfile.Decode("", []byte(text)) // A copy.
+	old, problems := configfile.Site{}.Decode(files, nil)
+	updated, _ := configfile.Site{}.Decode(files, nil) // A copy.
 	if old == nil {
 		return "", fmt.Errorf("%v", problems[0])
 	}
@@ -88,19 +92,24 @@ func withReservation(ctx context.Context, text string, n *newHost, replaced *con
 	if problems := updated.Validate(); len(problems) > 0 {
 		return "", fmt.Errorf("%v", problems[0])
 	}
-	return edit.Rewrite(text, old, updated)
+	own := slices.IndexFunc(files, func(f configfile.File) bool { return f.Part == edit.PartIn(old) })
+	return edit.Rewrite(files[own].Text, old, updated)
 }
 
-// reserveText reserves the memory to parse the active configuration, and for some copies of the result.
-func reserveText(ctx context.Context, text string, copies int64) error {
-	result, parsing := configfile.Memory(text)
-	return memlimit.Reserve(ctx, "reading the configuration", result*copies+parsing)
+// reserveTexts reserves the memory to parse the active configuration, and for some copies of the result.
+func reserveTexts(ctx context.Context, files []configfile.File, copies int64) error {
+	var size int64
+	for _, f := range files {
+		result, parsing := configfile.Memory(f.Text)
+		size += result*copies + parsing
+	}
+	return memlimit.Reserve(ctx, "reading the configuration", size)
 }
 
 // configuration is one revision of the configuration, for what the admin API does not return: the octets of
 // options, and the settings of reservations. It is never changed.
 type configuration struct {
-	revision uint64
+	revision uint64 // the texts are at least as new
 	compiled *config.Compiled
 	defined  *option.Definitions
 	hosts    map[string]*config.Reservation // by fileKey
@@ -132,28 +141,29 @@ func (s *server) configuration(ctx context.Context) (*configuration, error) {
 	if known != nil && known.revision == brief.GetRevision() {
 		return known, nil
 	}
-	now, err := s.configs.GetConfig(ctx, &adminv1.GetConfigRequest{Stale: true})
+	now, err := s.configs.GetConfig(ctx, &adminv1.GetConfigRequest{Stale: true, AllParts: true})
 	if err != nil {
 		return nil, err
 	}
 	s.configCache.mu.Lock()
 	defer s.configCache.mu.Unlock()
-	if last := s.configCache.last; last != nil && last.revision == now.GetRevision().GetRevision() {
+	if last := s.configCache.last; last != nil && last.revision == brief.GetRevision() {
 		return last, nil
 	}
 	const copies = 2         // parsed and compiled
 	s.configCache.last = nil // Its memory is needed now.
 	ctx, release := memlimit.Step(ctx)
 	defer release()
-	if err := reserveText(ctx, now.GetRevision().GetSource(), copies); err != nil {
+	files := configfile.FilesOf(now.GetRevision(), now.GetParts())
+	if err := reserveTexts(ctx, files, copies); err != nil {
 		return nil, err
 	}
-	file, _ := configfile.Decode("", []byte(now.GetRevision().GetSource()))
+	file, _ := configfile.Site{}.Decode(files, nil)
 	if file == nil {
 		file = &config.Config{} // There is no configuration yet.
 	}
 	c := &configuration{
-		revision: now.GetRevision().GetRevision(), defined: file.Definitions(),
+		revision: brief.GetRevision(), defined: file.Definitions(),
 		hosts: map[string]*config.Reservation{},
 	}
 	c.compiled, _ = config.Compile(file)

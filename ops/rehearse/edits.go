@@ -47,8 +47,8 @@ func (m *Move) judgeEdits() {
 	}
 	x := edits{Move: m, next: m.stage.View().Config(), found: make(map[string]*Statement)}
 	classes, was, is := x.comparableClasses(), m.Imported, x.next.Config
-	outer := same([]any{&was.Settings, was.Classes, was.SharedNetworks},
-		[]any{&is.Settings, is.Classes, is.SharedNetworks})
+	outer := same([]any{&was.Settings, was.Classes, was.SharedNetworks, was.Parts},
+		[]any{&is.Settings, is.Classes, is.SharedNetworks, is.Parts})
 	for _, sub := range m.imported.Subnets() {
 		to, _ := x.next.SubnetOf(sub.Prefix.Addr())
 		if !outer || to == nil || !same(sub.Subnet, to.Subnet) {

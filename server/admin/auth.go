@@ -113,7 +113,7 @@ func (s *Server) admit(ctx context.Context, method string) (context.Context, err
 	case c.Role < need.Role:
 		err = api.ErrDenied("%s: %s has the role %s, but this needs %s", path.Base(method), c.Name, c.Role,
 			need.Role)
-	case need.Anywhere && len(c.Subnets) > 0:
+	case need.Anywhere && len(c.Subnets) > 0 && (!need.OrInParts || len(c.Parts) == 0):
 		err = api.ErrDenied("%s: %s may only change leases and reservations in certain subnets", path.Base(method),
 			c.Name)
 	}
@@ -191,6 +191,7 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 	known := c
 	known.Name, known.Account, known.Token = a.Name, a.Name, &t
 	known.Role, known.Subnets = min(a.Role, t.Role), a.Subnets
+	known.Parts = a.Parts
 	known.Way = what
 	if t.Session {
 		known.Way = "login"
@@ -245,6 +246,7 @@ func (s *Server) identifyByCertificate(c api.Caller, cert *x509.Certificate) (ap
 		return c, nil
 	}
 	c.Account, c.Role, c.Subnets = a.Name, a.Role, a.Subnets
+	c.Parts = a.Parts
 	if a.Disabled {
 		err = api.ErrDenied("certificate of %s: the account is disabled", c.Name)
 	}

@@ -41,6 +41,9 @@ import (
 	"port67/server/listen/ports"
 )
 
+// peaksFile is the name of the file with the peaks of the subnets, next to Options.Memory.
+const peaksFile = "peaks.json"
+
 const (
 	// stopTime is the time that running calls get to finish when the server stops.
 	stopTime = 2 * time.Second
@@ -139,6 +142,12 @@ func NewServer(opt Options) (*Server, error) {
 		Cluster:      api.AuditedCluster{Cluster: opt.Cluster},
 		Log:          opt.Log,
 		LastMessages: opt.DHCP.LastMessages,
+		Configuring:  make(chan struct{}, 1),
+	}
+	s.uses.Peaks.Log = opt.Log
+	if opt.Memory != "" {
+		s.uses.Peaks.Path = filepath.Join(filepath.Dir(opt.Memory), peaksFile)
+		s.uses.Peaks.Load()
 	}
 	s.evaluator = s.newEvaluator()
 	s.members = s.newMembers()
@@ -273,7 +282,7 @@ func (s *Server) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	group.Go(func() error { return s.uses.Run(ctx, s.opt.Cluster) })
+	group.Go(func() error { return s.uses.Run(ctx, s.opt.Cluster, s.opt.Cluster.DiskTight) })
 	group.Go(func() error { return s.members.Activity.Run(ctx) })
 	group.Go(func() error { return s.evaluator.Run(ctx) })
 	group.Go(func() error { return s.memory.Run(ctx) })
@@ -362,6 +371,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterSourceServiceServer(g, s.sources)
 	adminv1.RegisterConfigServiceServer(g, &configs.Service{
 		Backend: b, Snapshots: o.Cluster, Explainer: o.DHCP, Rehearsing: s.rehearsing,
+		EditSubnets: subnets.Edit, EditBlocks: finding.EditBlocks,
 	})
 	adminv1.RegisterAccessServiceServer(g, &accounts.Service{
 		Backend: b, Logins: s.logins, Journal: o.Cluster, Others: far,

@@ -133,6 +133,8 @@ func takesSubnet(f protoreflect.FieldDescriptor) bool {
 	switch message := f.ContainingMessage().Name(); f.Name() {
 	case "subnet", "subnets":
 		return f.Kind() == protoreflect.StringKind && message != "Lease" // An import ignores Lease.subnet.
+	case "like":
+		return true
 	case "prefix":
 		return strings.HasSuffix(string(message), "Request") // Reservation.prefix is a delegated prefix.
 	}

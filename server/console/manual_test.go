@@ -93,6 +93,7 @@ func TestManual_SearchFindsThePage(t *testing.T) {
 		"how to migrate from kea?": "operations/migrate-kea.md",
 		"install first lease":      "operations/install.md",
 		"make pool bigger":         "operations/changes.md",
+		"several teams":            "operations/parts.md",
 		"pool is full":             "operations/leases.md",
 		"Port67SlowDisk":           "alarms.md",
 		"prometh":                  "operations/monitoring.md",

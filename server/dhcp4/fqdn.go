@@ -49,10 +49,11 @@ func (q *Query) Unnamed() bool {
 	return ok && sent[0]&(fqdnNoUpdates|fqdnServer) == fqdnNoUpdates
 }
 
-// prospect returns the DNS name that the client will get. It returns nil if the client sent no option 81, or
-// if no client gets a name.
+// prospect returns the DNS name that the client will get. It returns nil if no client gets a name, or if
+// the reply cannot contain the name.
 func (c *chooser) prospect() *names.PendingName {
-	if _, _, asks := c.query.fqdn(); !asks || c.query.Type == Inform || len(c.Config.NameDomains()) == 0 {
+	_, _, asks := c.query.fqdn()
+	if !asks && !c.Config.GeneratesNames() || c.query.Type == Inform || len(c.Config.NameDomains()) == 0 {
 		return nil
 	}
 	client := c.client()

@@ -130,3 +130,76 @@ func TestReply_DD_001_FQDNOfAnotherClient(t *testing.T) {
 		}
 	}
 }
+
+func generatingConfig() *config.Config {
+	conf := testConfig()
+	conf.DDNS.Domain = ptr("lab.example.org")
+	conf.DDNS.Generate = ptr("ip")
+	return conf
+}
+
+// A client without a name of its own gets a generated name in options 12 and 81. Its lease does not store
+// that name, so dhcpctl lease reserve cannot copy it.
+func TestReply_GeneratedName(t *testing.T) {
+	const (
+		generated = "ip-10-67-0-120.lab.example.org"
+		adopted   = "ip-10-68-0-7.lab.example.org"
+		updated   = "\x01\xff\xff"
+	)
+	for _, c := range []struct {
+		name                   string
+		sent                   []Option
+		hostname, fqdn, stored string
+	}{
+		{"no name", nil, generated, "", ""},
+		{"localhost", []Option{with(opt4.Hostname, "localhost")}, generated, "", "localhost"},
+		{"an empty option 81", []Option{fqdnOf(0x01, "")}, generated, updated + generated, ""},
+		{"adopted, in option 12", []Option{with(opt4.Hostname, adopted)}, generated, "", ""},
+		{"adopted, in option 81", []Option{fqdnOf(0x01, adopted)}, generated, updated + generated, ""},
+		{"its own", []Option{fqdnOf(0x01, "laptop")}, "", updated + "laptop.lab.example.org", "laptop"},
+		{"it wants none", []Option{fqdnOf(0x08, "")}, "", "\x08\xff\xff", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			conf := generatingConfig()
+			conf.Subnets[0].Pools = []config.Pool{pool("10.67.0.120", "10.67.0.120")}
+			w := newWorld(t, conf)
+			sent := append(c.sent, with(opt4.ParameterList, []byte{opt4.Hostname}))
+			offer, ackMsg := dora(t, w, query(Discover, 1, sent...), heard("", ""))
+			renewal := query(Request, 1, sent...).from("", "10.67.0.120")
+			renewed := w.exchange(renewal, heard("10.67.0.120", ""))
+			for _, m := range []Message{offer, ackMsg, renewed.msg} {
+				hostname, fqdn := m.option(opt4.Hostname), m.option(opt4.FQDN)
+				if string(hostname) != c.hostname || string(fqdn) != c.fqdn {
+					t.Errorf("%v: got %q and %q, want %q and %q", m.Type, hostname, fqdn, c.hostname, c.fqdn)
+				}
+			}
+			if got := w.lease("10.67.0.120").Hostname; got != c.stored {
+				t.Errorf("the lease has the name %q, want %q", got, c.stored)
+			}
+		})
+	}
+}
+
+// A reserved name takes precedence, and an INFORM has no lease that a name could belong to.
+func TestReply_NoGeneratedName(t *testing.T) {
+	w := newWorld(t, generatingConfig())
+	asks := with(opt4.ParameterList, []byte{opt4.Hostname})
+	_, reserved := dora(t, w, query(Discover, 0x51, asks), heard("", ""))
+	wantOption(t, &reserved, opt4.Hostname, []byte("printer"))
+	inform := w.exchange(query(Inform, 1, asks).from("", "10.67.0.20"), heard("10.67.0.20", ""))
+	if inform.why != 0 || bytes.Contains(inform.msg.codes(), []byte{opt4.Hostname}) {
+		t.Errorf("got %v with options %v, want an answer without 12", inform, inform.msg.codes())
+	}
+}
+
+// A lease from before ddns.generate can have a name that fits the pattern. The next boot removes that name.
+func TestReply_GeneratedNameReplacesAStoredOne(t *testing.T) {
+	w := newWorld(t, testConfig())
+	dora(t, w, query(Discover, 1, with(opt4.Hostname, "ip-10-68-0-7")), heard("", ""))
+	w.reconfigure(func(c *config.Config) { c.DDNS = generatingConfig().DDNS })
+	w.advance(86400)
+	_, ackMsg := dora(t, w, query(Discover, 1), heard("", ""))
+	if got := w.lease(ackMsg.YIAddr.String()).Hostname; got != "" {
+		t.Errorf("the lease has the name %q, want none", got)
+	}
+}

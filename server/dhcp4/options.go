@@ -3,6 +3,7 @@ package dhcp4
 import (
 	"bytes"
 	"encoding/binary"
+	"net/netip"
 	"slices"
 
 	"port67/storage/config"
@@ -27,6 +28,7 @@ type Scratch struct {
 type builder struct {
 	d    *Decision
 	g    grant
+	addr netip.Addr // that the reply assigns
 	room *Scratch
 	list []ReplyOption
 	have [256]bool
@@ -37,7 +39,7 @@ type builder struct {
 // with the subnet mask always present (V4-062) and before the routers (V4-039). Last come the options that
 // are always sent (V4-063) and those that are echoed.
 func (d *Decision) options(m *Message, g *grant, room *Scratch) []ReplyOption {
-	b := builder{d: d, g: *g, room: room}
+	b := builder{d: d, g: *g, addr: m.YIAddr, room: room}
 	b.list, b.room.octets = slices.Grow(b.room.list[:0], 16), slices.Grow(b.room.octets[:0], 32)
 	b.put(opt4.MessageType, RankKeep, b.short(byte(m.Type)))
 	b.put(opt4.ServerID, RankKeep, b.short(d.serverID.AsSlice()...))
@@ -189,6 +191,12 @@ func (b *builder) derived(code uint8) []byte {
 	case opt4.Hostname:
 		if b.g.reservation != nil {
 			if name := b.g.reservation.HostnameFor(b.d.keys...); name != "" {
+				return []byte(name)
+			}
+		}
+		if b.g.NamePrefix != "" {
+			name := b.d.dnsName.At(b.d.Config, b.addr)
+			if a, _ := b.d.Config.GeneratedFrom(name); a == b.addr {
 				return []byte(name)
 			}
 		}

@@ -205,8 +205,8 @@ func (c *chooser) vendorClass() string {
 // client returns the description of an IA for commands.
 func (c *chooser) client(k lease.Key) storage.Client {
 	return storage.Client{
-		Key: k, HType: c.htype, CHAddr: c.hardware, Hostname: c.query.Hostname(), Classes: c.Classes,
-		RelayInfo: c.relayInfo, Unnamed: c.query.Unnamed(), Succeeds: c.succeeds(k),
+		Key: k, HType: c.htype, CHAddr: c.hardware, Hostname: c.Config.OwnName(c.query.Hostname()),
+		Classes: c.Classes, RelayInfo: c.relayInfo, Unnamed: c.query.Unnamed(), Succeeds: c.succeeds(k),
 		Firmware: c.query.Firmware() || c.isStack(k),
 	}
 }

@@ -191,6 +191,7 @@ func (c *chooser) classify() {
 			hardware = c.Config.HardwareInDUID(c.Key.DUID())
 		}
 		names, c.ClassErrors = c.self.Classes.Of6(c.query, c.ingress, hardware, c.relayInfo, known)
+		names, c.ClassErrors = c.Config.ClassesOn(c.link, names, c.ClassErrors)
 		c.Classes = append(c.Classes, names...)
 	}
 	if !known && c.Config.ReservesClasses() {

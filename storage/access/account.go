@@ -44,9 +44,11 @@ const FirstAdministrator = "first"
 type Account struct {
 	Name string
 	Role Role
-	// Subnets restricts the account to changing leases and reservations in these subnets, and nothing else.
-	// If it is empty, there is no restriction.
+	// Subnets restricts the account to changing leases and reservations in these subnets, and its Parts. If it
+	// is empty, there is no restriction.
 	Subnets []netip.Prefix
+	// Parts are the parts of the configuration that a restricted editor may write (level 12).
+	Parts []string
 	// Password is the password hash, in the encoding that its writer chose. If it is empty, the account
 	// cannot log in with a password.
 	Password string
@@ -72,6 +74,10 @@ func (a *Account) wrong() string {
 		return "limited to a prefix that is not a subnet"
 	case len(a.Subnets) > subnetsMax:
 		return "limited to more than 256 subnets"
+	case len(a.Parts) > 0 && len(a.Subnets) == 0:
+		return "only an account that is restricted to subnets can have parts: give its subnets, or no parts"
+	case len(a.Parts) > subnetsMax || slices.ContainsFunc(a.Parts, func(p string) bool { return !ValidName(p) }):
+		return "more than 256 parts, or a part with an invalid name"
 	case len(a.Password) > passwordMax:
 		return "the password hash is too long"
 	}
@@ -95,8 +101,21 @@ func (a *Account) Administers() bool {
 	return a.Role == Administrator && len(a.Subnets) == 0 && !a.Disabled
 }
 
+// CommonParts returns the parts that both a and somebody with these subnets and parts may write. It is empty
+// if neither is restricted.
+func (a *Account) CommonParts(subnets []netip.Prefix, parts []string) []string {
+	switch {
+	case len(subnets) == 0:
+		return a.Parts
+	case len(a.Subnets) == 0:
+		return parts
+	}
+	return slices.DeleteFunc(slices.Clone(parts), func(p string) bool { return !slices.Contains(a.Parts, p) })
+}
+
 func (a Account) clone() Account {
 	a.Subnets = slices.Clone(a.Subnets)
+	a.Parts = slices.Clone(a.Parts)
 	return a
 }
 

@@ -50,11 +50,13 @@ func (a *Account) limitTo(later *Account) {
 	if len(later.Subnets) == 0 {
 		return
 	}
+	a.Parts = later.CommonParts(a.Subnets, a.Parts)
 	common := slices.DeleteFunc(slices.Concat(a.Subnets, later.Subnets), func(p netip.Prefix) bool {
 		return !a.covers(p) || !later.covers(p)
 	})
 	if len(common) == 0 { // An empty list would allow all subnets.
 		a.Disabled = true
+		a.Parts = nil
 		return
 	}
 	slices.SortFunc(common, netip.Prefix.Compare)

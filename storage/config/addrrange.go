@@ -88,7 +88,8 @@ func (r AddrRange) valid() bool {
 	return r.First.Is4() && r.Last.Is4() && r.First.Compare(r.Last) <= 0
 }
 
-func (r AddrRange) overlaps(o AddrRange) bool {
+// Overlaps reports whether r and o share an address.
+func (r AddrRange) Overlaps(o AddrRange) bool {
 	return r.First.Compare(o.Last) <= 0 && o.First.Compare(r.Last) <= 0
 }
 

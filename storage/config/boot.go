@@ -183,10 +183,12 @@ func (c *Compiled) compileBoot() {
 	}
 	c.definitions = c.Config.Definitions()
 	f := bootFinder{definitions: c.definitions}
-	outer := &Config{Settings: c.Config.Settings, Classes: c.Config.Classes, Reservations: c.Config.Reservations}
-	everywhere, onLink := false, map[netip.Prefix]bool{}
-	for s := range outer.everySettings {
-		everywhere = f.level(s) || everywhere
+	inText, onLink := map[string]bool{}, map[netip.Prefix]bool{}
+	for _, t := range c.Config.Texts() {
+		outer := &Config{Settings: t.Settings, Classes: t.Classes, Reservations: t.Reservations}
+		for s := range outer.everySettings {
+			inText[t.Part] = f.level(s) || inText[t.Part]
+		}
 	}
 	for i := range c.Config.SharedNetworks {
 		if n := &c.Config.SharedNetworks[i]; f.level(&n.Settings) {
@@ -196,7 +198,7 @@ func (c *Compiled) compileBoot() {
 		}
 	}
 	for _, s := range c.bySubnet {
-		s.Boots = f.level(&s.Settings) || everywhere || onLink[s.Prefix]
+		s.Boots = f.level(&s.Settings) || inText[""] || inText[s.Part] || onLink[s.Prefix]
 		if s.Prefix.Addr().Is4() {
 			f.inherited(s.Effective)
 		}

@@ -225,8 +225,7 @@ func (b *bootSettings) servers() []string {
 
 // compileBootSources determines the boot servers of each subnet, and the files that clients ask them for.
 func (c *Compiled) compileBootSources() {
-	outer := &Config{Settings: Settings{ByClass: c.Config.ByClass}, Classes: c.Config.Classes,
-		Reservations: c.Config.Reservations}
+	texts := c.Config.Texts()
 	for _, six := range []bool{false, true} {
 		var all []*bootExceptions
 		collect := func(settings func(func(*Settings) bool)) *bootExceptions {
@@ -240,7 +239,16 @@ func (c *Compiled) compileBootSources() {
 			x.servers, all = sortedSet(x.servers), append(all, x)
 			return x
 		}
-		everywhere, onLink := collect(outer.everySettings), map[netip.Prefix]*bootExceptions{}
+		ofText := func(t *Config) *bootExceptions {
+			outer := &Config{Settings: Settings{ByClass: t.ByClass}, Classes: t.Classes, Reservations: t.Reservations}
+			return collect(outer.everySettings)
+		}
+		everywhere := ofText(texts[0])
+		inPart := map[string]*bootExceptions{}
+		for _, t := range texts[1:] {
+			inPart[t.Part] = ofText(t)
+		}
+		onLink := map[netip.Prefix]*bootExceptions{}
 		for _, n := range c.Config.SharedNetworks {
 			x := collect((&Settings{ByClass: n.ByClass}).all)
 			for _, p := range n.Subnets {
@@ -255,7 +263,7 @@ func (c *Compiled) compileBootSources() {
 			for _, p := range s.Pools {
 				inner.ByClass = append(inner.ByClass, p.ByClass...)
 			}
-			c.addBootSubnet(s, slices.DeleteFunc([]*bootExceptions{everywhere, onLink[s.Prefix],
+			c.addBootSubnet(s, slices.DeleteFunc([]*bootExceptions{everywhere, inPart[s.Part], onLink[s.Prefix],
 				collect(inner.everySettings)}, func(x *bootExceptions) bool { return x == nil }))
 		}
 		for _, x := range all {

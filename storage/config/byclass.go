@@ -130,6 +130,11 @@ func (c *Config) everySettings(yield func(*Settings) bool) {
 	if !level(&c.Settings) || !reservations(c.Reservations) {
 		return
 	}
+	for i := range c.Parts {
+		if !level(&c.Parts[i].Settings) {
+			return
+		}
+	}
 	for i := range c.Classes {
 		if !level(&c.Classes[i].Settings) {
 			return

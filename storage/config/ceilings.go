@@ -2,6 +2,7 @@ package config
 
 import (
 	"iter"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -90,9 +91,9 @@ func (r reach) ceiling(family Family) Ceiling {
 type reachCache struct {
 	config      *Compiled
 	inherited   map[*Effective]reach
-	classes     map[reach]reach
-	global      map[reach]reach // below the global reservations
-	reservation map[reach]reach // below the reservations of one link
+	classes     map[string]map[reach]reach // by part
+	global      map[reach]reach            // below the global reservations
+	reservation map[reach]reach            // below the reservations of one link
 }
 
 // of returns the reach of e, with all by-class settings of its levels.
@@ -105,12 +106,17 @@ func (x *reachCache) of(e *Effective) reach {
 	return cached(x.inherited, e, func() reach { return x.of(e.overrides.outer).underLevel(e.overrides.level) })
 }
 
-// inClasses returns the reach of the clients of outer in any combination of classes.
-func (x *reachCache) inClasses(outer reach) reach {
-	return cached(x.classes, outer, func() reach {
+// inClasses returns the reach of the clients of outer in any combination of the classes that match in a part.
+func (x *reachCache) inClasses(part string, outer reach) reach {
+	if x.classes[part] == nil {
+		x.classes[part] = map[reach]reach{}
+	}
+	return cached(x.classes[part], outer, func() reach {
 		r := outer
-		for _, l := range slices.Backward(x.config.layers) {
-			r = r.or(r.under(l.Settings))
+		for _, class := range slices.Backward(x.config.withSettings) {
+			if class.Part == "" || class.Part == part {
+				r = r.or(r.under(&class.Settings))
+			}
 		}
 		return r
 	})
@@ -131,7 +137,7 @@ func (x *reachCache) withGlobal(outer reach) reach {
 // onLink returns the reach of the clients on link that are served with the settings e of a subnet or a pool.
 // The settings of a reservation apply on its whole link. Records have no settings that concern times.
 func (x *reachCache) onLink(link *Link, e *Effective) reach {
-	outer := x.inClasses(x.of(e))
+	outer := x.inClasses(link.Part, x.of(e))
 	return cached(x.reservation, outer, func() reach {
 		r := outer
 		if link.global != nil {
@@ -192,7 +198,7 @@ func (c *Compiled) compileCeilings() {
 	x := reachCache{
 		config:      c,
 		inherited:   map[*Effective]reach{},
-		classes:     map[reach]reach{},
+		classes:     map[string]map[reach]reach{},
 		global:      map[reach]reach{},
 		reservation: map[reach]reach{},
 	}
@@ -203,13 +209,26 @@ func (c *Compiled) compileCeilings() {
 			spans = x.appendSpans(spans, sub)
 		}
 	}
-	// A subnet that is added after a backup inherits from the top, or from a shared network.
-	top := x.of(c.Global)
-	added := top
-	for i := range c.Config.SharedNetworks {
-		added = added.or(top.underLevel(&c.Config.SharedNetworks[i].Settings))
+	c.Ceilings = NewCeilingTable(spans, x.ofAddedSubnets())
+}
+
+// ofAddedSubnets returns the Ceiling of a subnet that is added after a backup. Such a subnet inherits from
+// the top of any text, or from a shared network.
+func (x *reachCache) ofAddedSubnets() (highest Ceiling) {
+	c := x.config.Config
+	tops := map[string]reach{"": x.of(x.config.Global)}
+	for i := range c.Parts {
+		tops[c.Parts[i].Name] = tops[""].underLevel(&c.Parts[i].Settings)
 	}
-	c.Ceilings = NewCeilingTable(spans, x.withGlobal(x.inClasses(added)).ceiling(AnyFamily))
+	added := maps.Clone(tops)
+	for i := range c.SharedNetworks {
+		n := &c.SharedNetworks[i]
+		added[n.Part] = added[n.Part].or(tops[n.Part].underLevel(&n.Settings))
+	}
+	for part, r := range added { //lint:sorted the result is a maximum
+		highest = highest.Max(x.withGlobal(x.inClasses(part, r)).ceiling(AnyFamily))
+	}
+	return highest
 }
 
 // Ceiling holds the longest lease times for some addresses.

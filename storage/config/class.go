@@ -21,6 +21,7 @@ type Class struct {
 	// template it applies to each value. 0 means no limit or, for a value, the limit of its template.
 	Limit uint32 `json:"limit,omitempty"`
 	Settings
+	Owner
 }
 
 var classKeys = []Entry[Class]{
@@ -281,6 +282,9 @@ func (c *Config) guards() []string {
 		}
 	}
 	settings(&c.Settings)
+	for i := range c.Parts {
+		settings(&c.Parts[i].Settings)
+	}
 	for i := range c.Classes {
 		settings(&c.Classes[i].Settings)
 	}
@@ -317,22 +321,25 @@ func (v *validator) classes() {
 		c := &v.config.Classes[i]
 		path := "classes[" + strconv.Itoa(i) + "]"
 		if at, taken := first[c.Name]; taken {
-			v.problem(path+".name", "%s is also the name of classes[%d]: use a unique name", c.Name, at)
+			v.problem(path+".name", "%s is also the name of %s: use a unique name", c.Name,
+				v.describe("classes", at))
 		} else if why := checkClassName(c.Name, templates); why != "" && !v.isLabel(c.Name) {
 			v.problem(path+".name", "%s", why)
 		} else {
 			first[c.Name] = i
 			templates[c.Name] = c.Template != ""
 		}
+		v.ownClass(path, c)
 		v.expressions(path, c)
 		checkValues(v, path, classKeys, c)
-		v.settings(path, &c.Settings, v.global)
+		v.settings(path, &c.Settings, v.enter(c.Part))
 		v.noIdentity(path, &c.Identity, "by class")
 		if len(c.ByClass) > 0 {
 			v.problem(path+".by-class", "is not allowed in a class: define a class whose test combines both "+
 				"conditions")
 		}
 	}
+	v.enter("")
 	if n := len(v.config.Classes); n > classesMax {
 		v.problem("classes", "%d entries: at most %d", n, classesMax)
 	}
@@ -411,6 +418,10 @@ func (v *validator) guard(path string, classes []string) {
 
 // className checks that name is a defined class or a value of a template.
 func (v *validator) className(path, name, more string) {
+	if base, _ := TemplateOf(name); v.isClass[base] != nil && ForeignClass(v.part, v.isClass[base]) != "" {
+		v.problem(path, "%s", ForeignClass(v.part, v.isClass[base]))
+		return
+	}
 	if v.isClass[name] != nil || v.isLabel(name) {
 		return
 	}

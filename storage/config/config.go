@@ -7,6 +7,9 @@
 // and checks:
 //
 //	config.go keys.go               cluster-wide settings; the tables of all keys
+//	part.go team.go                 named parts; what an account that is restricted to subnets may write
+//	aspart.go                       a whole configuration as one part
+//	likesubnet.go                   a subnet that copies another one
 //	settings.go settingkeys.go      inherited settings, and the table of their keys
 //	setting.go form.go              how a key is stored; the syntax of values
 //	noquorum.go                     reservations that are served without a quorum
@@ -44,6 +47,7 @@
 //	formermax.go                    an unset lease.max at lower feature levels
 //	formeroptions.go                the option codes that lower feature levels refuse
 //	names.go zone.go reverse.go     DNS names of clients; zones on DNS servers; reverse names
+//	generatedname.go                the names of clients that have none
 //	receiver.go secreturl.go        event receivers, and the secrets in URLs
 //
 // This package is pure.
@@ -66,6 +70,9 @@ import (
 // unresolved. It is stored as JSON in the log and in snapshots (Marshal, Unmarshal), so JSON field names are
 // never reused.
 type Config struct {
+	// Part is set only in the content of a part's text, which Join turns into an element of Parts.
+	Part  string `json:"part,omitempty"`
+	Parts []Part `json:"parts,omitempty"` // sorted by name
 	Settings
 	Booking  Booking     `json:"booking,omitzero"`
 	Renewals RenewalMode `json:"renewals,omitempty"`
@@ -205,6 +212,7 @@ type OptionDefinition struct {
 	// Repeat is true if the whole record repeats.
 	Repeat bool   `json:"repeat,omitempty"`
 	Space  string `json:"space,omitempty"`
+	Owner
 }
 
 // OptionSpace defines sub-options that are not in the registry (RFC 2132 §8.4, RFC 3925 §4).
@@ -213,6 +221,7 @@ type OptionSpace struct {
 	Enterprise uint32             `json:"enterprise,omitempty"` // for option 125; 0 if unset
 	End        bool               `json:"end,omitempty"`        // an End sub-option closes option 43
 	Options    []OptionDefinition `json:"options,omitempty"`
+	Owner
 }
 
 // withDefaults returns a copy of c in which every unset top-level key has its default. Booking, Decline,

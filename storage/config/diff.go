@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"encoding/json"
 	"iter"
 	"net/netip"
@@ -110,11 +109,13 @@ func flattenUnlike(old, updated *Config) (was, is []*item) {
 	return flatten(&a), flatten(&b)
 }
 
-// sameStored reports whether two parts of a Config are stored as the same text.
-func sameStored(a, b any) bool {
-	x, errA := json.Marshal(a)
-	y, errB := json.Marshal(b)
-	return errA == nil && errB == nil && bytes.Equal(x, y)
+// sameStored reports whether two elements of a Config are stored as the same text.
+func sameStored(a, b any) bool { return storedForm(a) == storedForm(b) }
+
+// storedForm returns an element of a Config as it is stored.
+func storedForm(element any) string {
+	text, _ := json.Marshal(element) // No field of a Config can fail.
+	return string(text)
 }
 
 // Strands returns why the holder of l may keep the lease under old, but not under c. Otherwise it returns "".
@@ -187,6 +188,7 @@ type item struct {
 	Step
 	parent *item  // nil at the top level
 	path   string // the Step in words
+	key    string // of the table, such as lease.max, options or pools
 	value  string
 }
 
@@ -308,7 +310,8 @@ func trimEqual(a, b []Reservation) (restOfA, restOfB []Reservation) {
 func ordersOf(items []*item, others map[string]*item) (lists []*Step, names map[string][]string) {
 	names = map[string][]string{}
 	for _, i := range items {
-		unordered := slices.Contains([]StepKind{"", StepSubnet, StepReservation, StepGlobalReservation}, i.Kind)
+		unordered := slices.Contains([]StepKind{"", StepPart, StepSubnet, StepReservation, StepGlobalReservation},
+			i.Kind)
 		if unordered || !has(others, i) {
 			continue
 		}

@@ -21,11 +21,12 @@ func flatten(c *Config) []*item {
 type flattener struct {
 	definitions *option.Definitions
 	items       []*item
+	key         string // whose value is being added
 }
 
 // leaf adds an element below parent, which is nil at the top level, and returns the element.
 func (f *flattener) leaf(parent *item, kind StepKind, name, value string) *item {
-	i := &item{Step: Step{Kind: kind, Name: name}, parent: parent, value: value}
+	i := &item{Step: Step{Kind: kind, Name: name}, parent: parent, key: f.key, value: value}
 	i.path = i.Describe()
 	if parent != nil {
 		i.Outer, i.path = &parent.Step, parent.path+", "+i.path
@@ -36,7 +37,14 @@ func (f *flattener) leaf(parent *item, kind StepKind, name, value string) *item 
 
 // keysOf adds the values that are set in h, which is the element parent, in file order.
 func keysOf[H any](f *flattener, parent *item, keys []Entry[H], h *H) {
+	outer := f.key
+	defer func() { f.key = outer }()
+	if part := partOf(h); part != "" {
+		f.key = partKeyName
+		f.leaf(parent, "", partKeyName, part)
+	}
 	for i := range keys {
+		f.key = keys[i].Name
 		switch k := &keys[i]; {
 		case k.Inherited != nil:
 			f.settings(parent, k.Inherited(h))
@@ -46,6 +54,19 @@ func keysOf[H any](f *flattener, parent *item, keys []Entry[H], h *H) {
 			f.leaf(parent, "", k.Name, k.Write(h))
 		}
 	}
+}
+
+// partOf returns the part of a subnet, a shared network or a class. It returns "" for other elements.
+func partOf(element any) string {
+	switch e := element.(type) {
+	case *Subnet:
+		return e.Part
+	case *SharedNetwork:
+		return e.Part
+	case *Class:
+		return e.Part
+	}
+	return ""
 }
 
 // elements adds the elements of a list below parent, each with its name and its keys.
@@ -88,16 +109,21 @@ func (f *flattener) reservations(parent *item, kind StepKind, list []Reservation
 
 // settings adds the inherited settings that a level sets.
 func (f *flattener) settings(parent *item, s *Settings) {
+	outer := f.key
+	defer func() { f.key = outer }()
 	for i := range settings {
+		f.key = settings[i].Name
 		if settings[i].Write != nil && settings[i].Said(s) {
 			f.leaf(parent, "", settings[i].Name, settings[i].Write(s))
 		}
 	}
 	if len(s.BOOTP.Files) > 0 {
+		f.key = "bootp.files"
 		f.leaf(parent, "", "bootp.files", humanize.Commas(s.BOOTP.Files, BootFile.words))
 	}
 	flattenOptions(f, parent, "", s.OptionValues(f.definitions), s.AlwaysSend, s.NeverSend, f.definitions.Name)
 	flattenOptions(f, parent, "6", s.OptionValues6(), s.AlwaysSend6, s.NeverSend6, option6.Name)
+	f.key = "by-class"
 	for i := range s.ByClass {
 		entry := &s.ByClass[i]
 		f.settings(f.leaf(parent, StepByClass, strings.Join(entry.Classes, ", "), ""), &entry.Settings)
@@ -108,6 +134,7 @@ func (f *flattener) settings(parent *item, s *Settings) {
 func flattenOptions[C any](f *flattener, parent *item, suffix string, values []OptionValue, always, never []C,
 	name func(C) string,
 ) {
+	f.key = "options" + suffix
 	for _, o := range values {
 		what := "option" + suffix + " " + o.Name
 		if len(o.Classes) > 0 {
@@ -119,9 +146,11 @@ func flattenOptions[C any](f *flattener, parent *item, suffix string, values []O
 		f.leaf(parent, "", what, option.Format(o.Value()))
 	}
 	if len(always) > 0 {
-		f.leaf(parent, "", "always-send"+suffix, humanize.Commas(always, name))
+		f.key = "always-send" + suffix
+		f.leaf(parent, "", f.key, humanize.Commas(always, name))
 	}
 	if len(never) > 0 {
-		f.leaf(parent, "", "never-send"+suffix, humanize.Commas(never, name))
+		f.key = "never-send" + suffix
+		f.leaf(parent, "", f.key, humanize.Commas(never, name))
 	}
 }

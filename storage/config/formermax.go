@@ -35,7 +35,7 @@ func formerDefaults() *Effective {
 // FillMaximums sets lease.max wherever members below feature.DefaultAsMax would refuse a default without it.
 // c must not be shared yet.
 func (c *Config) FillMaximums() {
-	c.adjustLeaseTimes(formerDefaults(), func(outer leaseTime, l *LeaseTimes) leaseTime {
+	c.adjustLeaseTimes(unsaid(formerDefaults()), func(outer leaseTime, l *LeaseTimes) leaseTime {
 		t := outer.with(l)
 		if !t.saidMost {
 			follow(&l.Max, &t.most, max(t.most, t.usual))
@@ -52,7 +52,7 @@ func (c *Config) DropFilledMaximums(source string) (changed bool) {
 	if !known {
 		return false
 	}
-	c.adjustLeaseTimes(formerDefaults(), func(outer leaseTime, l *LeaseTimes) leaseTime {
+	c.adjustLeaseTimes(unsaid(formerDefaults()), func(outer leaseTime, l *LeaseTimes) leaseTime {
 		t := outer.with(l)
 		fits := !outer.saidMost && !l.Single && t.most == t.usual && t.most > outer.most
 		if fits && !slices.Contains(written, t.most) {

@@ -53,7 +53,7 @@ func (s *Settings) hasSiteOption() bool {
 }
 
 // WriteForLevel11 removes from c, which an importer has made, the options and definitions that need
-// feature.SiteOptions. It returns the sorted names of the removed options.
+// feature.SiteOptions, and generated names. It returns the sorted names of the removed options and keys.
 func (c *Config) WriteForLevel11() (waiting []string) {
 	definitions := c.Definitions()
 	four := func(code uint8) bool {
@@ -70,6 +70,10 @@ func (c *Config) WriteForLevel11() (waiting []string) {
 	}
 	for s := range c.everySettings {
 		s.removeOptions(four, six)
+		if s.DDNS.Generate != nil {
+			s.DDNS.Generate = nil
+			waiting = append(waiting, "ddns.generate")
+		}
 	}
 	for s := range c.everySettings {
 		s.ByClass = slices.DeleteFunc(s.ByClass, func(b ClassSettings) bool { return b.Settings.empty() })

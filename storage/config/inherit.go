@@ -48,9 +48,9 @@ func (e *Effective) Option(code uint8) ([]byte, bool) {
 }
 
 // EffectiveFor returns the settings for a client of these classes that is served from pool, or by reservation
-// res, in sub (V4-064). The order of precedence is reservation, classes, pool, subnet, shared network, global
-// settings. If two classes conflict, the first in the file wins. Any argument may be nil; without sub the
-// global settings apply.
+// res, in sub (V4-064). The order of precedence is reservation, classes, pool, subnet, shared network, part,
+// global settings. If two classes conflict, the first in the file wins. Any argument may be nil; without sub
+// the global settings apply.
 //
 // The result is shared, so the caller must not change it. If no class has settings, the call does not
 // allocate, unless both pool and reservation have their own settings, the reservation is in another subnet of
@@ -123,16 +123,29 @@ func (c *Compiled) inherited(sub *CompiledSubnet, pool *CompiledPool, res *Compi
 	return outer.forClasses(classes)
 }
 
-// Above returns the settings that the subnet with this prefix inherits, and the levels that set them,
-// outermost first. The subnet need not be configured. Settings for classes are left out.
-func (c *Config) Above(prefix netip.Prefix, featureLevel uint32) (*Effective, []Level) {
-	e, levels := defaultsAt(featureLevel).under(&c.Settings), []Level{{"global", &c.Settings}}
-	for i := range c.SharedNetworks {
-		if n := &c.SharedNetworks[i]; slices.Contains(n.Subnets, prefix) {
-			e, levels = e.under(&n.Settings), append(levels, Level{"shared network " + n.Name, &n.Settings})
-		}
+// Above returns the settings that the subnet with this prefix inherits in a part, and the levels that set
+// them, outermost first. The subnet need not be configured. Settings for classes are left out.
+func (c *Config) Above(part string, prefix netip.Prefix, featureLevel uint32) (*Effective, []Level) {
+	e := defaultsAt(featureLevel)
+	levels := c.levelsAbove(part, prefix)
+	for _, level := range levels {
+		e = e.under(level.Settings)
 	}
 	return e, levels
+}
+
+// levelsAbove returns the levels of Above.
+func (c *Config) levelsAbove(part string, prefix netip.Prefix) []Level {
+	levels := []Level{{"global", &c.Settings}}
+	if i := c.partIndex(part); i >= 0 {
+		levels = append(levels, Level{"part " + part, &c.Parts[i].Settings})
+	}
+	for i := range c.SharedNetworks {
+		if n := &c.SharedNetworks[i]; slices.Contains(n.Subnets, prefix) {
+			levels = append(levels, Level{"shared network " + n.Name, &n.Settings})
+		}
+	}
+	return levels
 }
 
 // forClasses returns e with the guarded options for these classes applied, except templates: see Fill.

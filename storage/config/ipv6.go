@@ -131,7 +131,7 @@ func (v *validator) delegations() {
 		case a.subnet != b.subnet:
 			v.problem(b.path, "%s overlaps %s, from which %s delegates: a prefix can be delegated to only one router",
 				b.prefix, a.prefix,
-				strings.TrimSuffix(a.path, ".range"))
+				v.config.DescribePath(strings.TrimSuffix(a.path, ".range")))
 		}
 	}
 }
@@ -197,7 +197,7 @@ func (v *validator) reservedPrefixes() {
 			continue
 		}
 		v.problem(b.path, "%s overlaps %s of %s: a prefix can be reserved only once", b.prefix, a.prefix,
-			strings.TrimSuffix(a.path, ".prefix"))
+			v.config.DescribePath(strings.TrimSuffix(a.path, ".prefix")))
 	}
 }
 
@@ -223,7 +223,7 @@ func (c *Compiled) addPools6(s *CompiledSubnet, holes []AddrRange) {
 		whole, _ := p.Range.prefix()
 		own := Subnet{
 			Prefix: whole, Classes: s.Classes, Period: s.Period, Settings: s.Settings, Exclude: s.Exclude,
-			EarlyReuse: s.EarlyReuse, Allocation: s.Subnet.Allocation,
+			EarlyReuse: s.EarlyReuse, Allocation: s.Subnet.Allocation, Owner: s.Owner,
 		}
 		d := &CompiledSubnet{
 			Subnet: &own, Allocation: s.Allocation, Link: s.Link, Effective: s.Effective, Delegates: true, of: s,

@@ -46,14 +46,14 @@ func (v *validator) keaIDs() {
 		}
 		path, n := "subnets["+strconv.Itoa(i)+"].kea-id", number{familyOf(s.Prefix), s.KeaID}
 		if other, taken := given[n]; taken {
-			v.problem(path, "%d is also the kea-id of subnets[%d]: give each subnet its own ID", s.KeaID,
-				other)
+			v.problem(path, "%d is also the kea-id of %s: give each subnet its own ID", s.KeaID,
+				v.describe("subnets", other))
 			continue
 		}
 		given[n] = i
 		if other, taken := derived[n]; taken {
-			v.problem(path, "%d is the ID that subnets[%d] derives from its prefix, %s: use another ID here, or "+
-				"give that subnet a kea-id", s.KeaID, other, v.config.Subnets[other].Prefix)
+			v.problem(path, "%d is the ID that %s derives from its prefix, %s: use another ID here, or "+
+				"give that subnet a kea-id", s.KeaID, v.describe("subnets", other), v.config.Subnets[other].Prefix)
 		}
 	}
 }

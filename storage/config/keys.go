@@ -17,6 +17,7 @@ const unsetFactorPercent = 200
 // request.
 var topKeys = slices.Concat(
 	[]Entry[Config]{
+		partKey,
 		inheriting(func(c *Config) *Settings { return &c.Settings }),
 		{
 			Key: Key{Name: "booking.factor", Text: "The length of a booking, as a multiple of the lease time. " +

@@ -73,8 +73,12 @@ func (b leaseBounds) under(l *LeaseTimes) leaseBounds {
 // FitLeaseTimes adjusts an unset default or min to fit the configured values, so that a default of one minute
 // needs no explicit min. Code that reads user input calls it before Validate. It does not change values that
 // are already consistent.
-func (c *Config) FitLeaseTimes() {
-	c.adjustLeaseTimes(defaultSettings(), func(outer leaseTime, l *LeaseTimes) leaseTime {
+func (c *Config) FitLeaseTimes() { c.FitLeaseTimesUnder(new(LeaseTimes)) }
+
+// FitLeaseTimesUnder is FitLeaseTimes for the text of a part. main has the fitted times of the main text.
+func (c *Config) FitLeaseTimesUnder(main *LeaseTimes) {
+	top := unsaid(defaultSettings()).with(main)
+	c.adjustLeaseTimes(top, func(outer leaseTime, l *LeaseTimes) leaseTime {
 		t := outer.with(l)
 		if *l == (LeaseTimes{}) {
 			return t
@@ -89,9 +93,9 @@ func (c *Config) FitLeaseTimes() {
 	})
 }
 
-// adjustLeaseTimes calls adjust for each level of c, the outer levels first. adjust returns the lease times
-// that inner levels inherit.
-func (c *Config) adjustLeaseTimes(defaults *Effective, adjust func(leaseTime, *LeaseTimes) leaseTime) {
+// adjustLeaseTimes calls adjust for each level of one text, the outer levels first. adjust returns the lease
+// times that inner levels inherit.
+func (c *Config) adjustLeaseTimes(top leaseTime, adjust func(leaseTime, *LeaseTimes) leaseTime) {
 	fit := func(outer leaseTime, s *Settings) leaseTime {
 		t := adjust(outer, &s.Lease)
 		for i := range s.ByClass {
@@ -99,7 +103,7 @@ func (c *Config) adjustLeaseTimes(defaults *Effective, adjust func(leaseTime, *L
 		}
 		return t
 	}
-	global := fit(leaseTime{leaseBounds: defaults.leaseBounds()}, &c.Settings)
+	global := fit(top, &c.Settings)
 	for i := range c.Classes {
 		fit(global, &c.Classes[i].Settings)
 	}
@@ -134,6 +138,9 @@ type leaseTime struct {
 	leaseBounds
 	saidLeast, saidUsual, saidMost bool
 }
+
+// unsaid returns the lease times above all levels.
+func unsaid(defaults *Effective) leaseTime { return leaseTime{leaseBounds: defaults.leaseBounds()} }
 
 // with returns the result of applying l on top of t.
 func (t leaseTime) with(l *LeaseTimes) leaseTime {
@@ -305,4 +312,14 @@ func (v *validator) timers(path string, s *Settings, e *Effective) {
 		v.problem(path+key, "T1 after %s and T2 after %s: T2 must come later", FormatSeconds(e.T1After),
 			FormatSeconds(e.T2After))
 	}
+}
+
+// HasLongerDefault reports whether a pool, a reservation or a class of s sets a default lease time above t,
+// without a maximum of its own.
+func (s *Subnet) HasLongerDefault(t lease.Seconds) bool {
+	inner := Config{Settings: Settings{ByClass: s.ByClass}}
+	inner.Subnets = []Subnet{{Pools: s.Pools, Reservations: s.Reservations}}
+	return inner.anywhere(func(level *Settings) bool {
+		return level.Lease.Max == nil && level.Lease.Default != nil && *level.Lease.Default > t
+	})
 }

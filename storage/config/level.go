@@ -98,6 +98,7 @@ var laterValues = []struct {
 	usedBy func(*Config) bool
 }{
 	{feature.IPv6, "an IPv6 subnet", (*Config).HasIPv6},
+	{feature.Parts, partKeyName, (*Config).namesPart},
 	{feature.LargeConfigs, "more than 1024 classes", func(c *Config) bool {
 		return len(c.Classes) > classesMaxLevel2 || len(c.guards()) > namedMaxLevel2
 	}},
@@ -150,6 +151,7 @@ var laterValues = []struct {
 		return slices.ContainsFunc(c.Reservations, later) ||
 			slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return slices.ContainsFunc(s.Reservations, later) })
 	}},
+	{feature.Parts, "a part", func(c *Config) bool { return len(c.Parts) > 0 }},
 	{feature.SiteOptions, "a site's own use of a standard option code", (*Config).usesSiteOptions},
 }
 

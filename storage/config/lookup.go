@@ -136,8 +136,8 @@ func (p *CompiledPool) Size() uint64 {
 
 // Level is one level of the configuration that contributes settings for a client.
 type Level struct {
-	// Name describes the level: "global", "shared network NAME", "subnet PREFIX", "pool RANGE", "class NAME" or
-	// "reservation of KEY".
+	// Name describes the level: "global", "part NAME", "shared network NAME", "subnet PREFIX", "pool RANGE",
+	// "class NAME" or "reservation of KEY".
 	Name     string
 	Settings *Settings
 }
@@ -156,15 +156,12 @@ func (c *Compiled) Levels(sub *CompiledSubnet, pool *CompiledPool, res *Compiled
 			}
 		}
 	}
-	add("global", &c.Config.Settings)
-	if sub != nil && sub.of != nil {
-		sub = sub.of
-	}
-	if sub != nil {
-		for i := range c.Config.SharedNetworks {
-			if n := &c.Config.SharedNetworks[i]; slices.Contains(n.Subnets, sub.Prefix) {
-				add("shared network "+n.Name, &n.Settings)
-			}
+	if sub == nil {
+		add("global", &c.Config.Settings)
+	} else {
+		sub = sub.Home()
+		for _, level := range c.Config.levelsAbove(sub.Part, sub.Prefix) {
+			add(level.Name, level.Settings)
 		}
 		add("subnet "+sub.Prefix.String(), &sub.Settings)
 	}

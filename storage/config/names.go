@@ -16,6 +16,8 @@ import (
 type DDNS struct {
 	// Domain is the domain of client names; if it is empty, clients get no names.
 	Domain *string `json:"domain,omitempty"`
+	// Generate is the prefix of the names for clients that have none; if it is empty, they get no names.
+	Generate *string `json:"generate,omitempty"`
 	// Transfer lists the servers, in addition to the nodes, that may transfer the zones that the nodes serve.
 	// Entries that are single addresses are notified of changes. Only the global value applies.
 	Transfer []netip.Prefix `json:"transfer,omitempty"`
@@ -42,6 +44,7 @@ func wrongDomain(s string) string {
 // names indexes the domains and reserved DNS names of the configuration.
 type names struct {
 	domains  []string                          // ascending
+	prefixes []string                          // of generated names
 	answered []string                          // the domains outside all zones on DNS servers
 	reserved map[string][]*CompiledReservation // by the first label and the domain; all have an address
 	devices  map[lease.Key][]deviceName        // by hardware address, client identifier or DUID
@@ -86,6 +89,9 @@ func (c *Compiled) compileNames() {
 		d := s.Effective.NameDomain
 		if d != "" && !slices.Contains(c.names.domains, d) {
 			c.names.domains = append(c.names.domains, d)
+		}
+		if p := s.Effective.NamePrefix; d != "" && p != "" && !slices.Contains(c.names.prefixes, p) {
+			c.names.prefixes = append(c.names.prefixes, p)
 		}
 		if d != "" && !s.Delegates {
 			c.names.serials[d] = c.names.serials[d].With(i)
@@ -269,7 +275,8 @@ func (c *Compiled) deviceHostname(k lease.Key, identity string, a netip.Addr, do
 var barred = []string{"isatap", "localhost", "wpad"}
 
 // NameOf returns the DNS name of the client with address a that sent hostname. It returns "" if the subnet
-// has no domain, or if the name is barred or reserved. A name that is reserved for a overrides hostname.
+// has no domain, or if the name is barred, reserved or like a generated one. A name that is reserved for a
+// overrides hostname.
 func (c *Compiled) NameOf(a netip.Addr, hostname string) string {
 	sub, ok := c.SubnetOf(a)
 	if !ok || sub.Effective.NameDomain == "" {
@@ -280,7 +287,7 @@ func (c *Compiled) NameOf(a netip.Addr, hostname string) string {
 	}
 	label := FirstLabel(hostname)
 	name := label + "." + sub.Effective.NameDomain
-	if label == "" || slices.Contains(barred, label) || len(c.ReservedName(name)) > 0 {
+	if c.isNoName(label) || len(c.ReservedName(name)) > 0 {
 		return ""
 	}
 	return name

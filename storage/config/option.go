@@ -255,7 +255,9 @@ func (v *validator) everywhere(look func(p netip.Prefix, levels []pathSettings))
 			network := "shared-networks[" + strconv.Itoa(n) + "]"
 			levels = append(levels, pathSettings{network, &c.SharedNetworks[n].Settings})
 		}
-		levels = append(levels, pathSettings{"", &c.Settings})
+		for _, top := range slices.Backward(c.topOf(s.Part)) {
+			levels = append(levels, top)
+		}
 		look(s.Prefix, levels)
 		inner := func(key string, i int, settings *Settings) {
 			if len(settings.Options) > 0 {

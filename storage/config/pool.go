@@ -90,7 +90,7 @@ func (v *validator) pools(path string, s *Subnet, prefixOK bool, outer *Effectiv
 	})
 	for i := 1; i < len(sorted); i++ {
 		a, b := sorted[i-1], sorted[i]
-		if a.value.overlaps(b.value) {
+		if a.value.Overlaps(b.value) {
 			if a.index > b.index {
 				a, b = b, a
 			}

@@ -320,6 +320,16 @@ var settings = [...]Setting{
 		}),
 	},
 	{
+		Key{Name: "ddns.generate", Levels: AtTop | InNetwork | InSubnet, Since: feature.GeneratedNames,
+			Text: "The prefix of the names that clients without a name get in `ddns.domain`, and in their " +
+				"replies. With `ip`, the client at 10.67.1.22 is called `ip-10-67-1-22`. Reserved names and " +
+				"the names that clients send take precedence. `off` cancels the prefix of an outer level. " +
+				"Default: off."},
+		optional(namePrefixes, func(s *Settings, e *Effective) (**string, *string) {
+			return &s.DDNS.Generate, &e.NamePrefix
+		}),
+	},
+	{
 		Key{Name: "ddns.transfer", Source: "RFC 5936", Levels: AtTop, Since: feature.Names,
 			Text: "Addresses or prefixes of the secondary DNS servers that may transfer the zones that the " +
 				"nodes serve. Servers that are listed by address are notified of changes."},

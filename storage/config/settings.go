@@ -105,6 +105,7 @@ type Effective struct {
 	ServerName       string
 	BootFile         string
 	NameDomain       string
+	NamePrefix       string // of generated names
 	Layout           EffectiveLayout
 	Identity         EffectiveIdentity
 	Probe            EffectiveProbe

@@ -98,6 +98,9 @@ func eachField(t *testing.T, v reflect.Value, path string, set func(path string)
 	if strings.HasSuffix(path, "Lease.Single") { // It marks a notation of two other fields, and is never set alone.
 		return
 	}
+	if path == ".Parts" || path == ".Owner" { // They come from the key part at the top of another text.
+		return
+	}
 	switch v.Kind() {
 	case reflect.Struct:
 		switch v.Type() {

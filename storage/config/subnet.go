@@ -20,6 +20,7 @@ type SharedNetwork struct {
 	Settings
 	ReservationScope
 	Subnets []netip.Prefix `json:"subnets"`
+	Owner
 }
 
 var networkKeys = slices.Concat(
@@ -76,6 +77,7 @@ type Subnet struct {
 	WithoutQuorum withoutQuorum `json:"without_quorum,omitzero"`
 	// KeaID is the ID that the subnet had in Kea; 0 is unset. KeaNumber returns the effective ID.
 	KeaID uint32 `json:"kea_id,omitempty"`
+	Owner
 }
 
 var subnetKeys = slices.Concat(
@@ -218,9 +220,9 @@ var broadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
 func (v *validator) sharedNetworks() {
 	v.networkOf = make(map[netip.Prefix]int)
-	known := make(map[netip.Prefix]bool)
+	known := make(map[netip.Prefix]*Subnet)
 	for i := range v.config.Subnets {
-		known[v.config.Subnets[i].Prefix] = true
+		known[v.config.Subnets[i].Prefix] = &v.config.Subnets[i]
 	}
 	byName := make(map[string]int)
 	for i := range v.config.SharedNetworks {
@@ -229,7 +231,8 @@ func (v *validator) sharedNetworks() {
 		if why := checkName(n.Name); why != "" {
 			v.problem(path+".name", "%s", why)
 		} else if first, taken := byName[n.Name]; taken {
-			v.problem(path+".name", "%s is also the name of shared-networks[%d]: use a unique name", n.Name, first)
+			v.problem(path+".name", "%s is also the name of %s: use a unique name", n.Name,
+				v.describe("shared-networks", first))
 		} else {
 			byName[n.Name] = i
 		}
@@ -242,18 +245,23 @@ func (v *validator) sharedNetworks() {
 			if first, taken := v.networkOf[p]; taken && first == i {
 				v.problem(at, "%s is listed twice: remove one", p)
 			} else if taken {
-				v.problem(at, "%s is also in shared-networks[%d]: a subnet can be on only one link", p, first)
-			} else if !known[p] {
+				v.problem(at, "%s is also in %s: a subnet can be on only one link", p,
+					v.describe("shared-networks", first))
+			} else if known[p] == nil {
 				v.problem(at, "%s is not listed under subnets: add it there or remove it here", p)
+			} else if known[p].Part != n.Part {
+				v.problem(at, "%s belongs to part %s: move the shared network and its subnets into one part", p,
+					NameOfPart(known[p].Part))
 			}
 			if _, taken := v.networkOf[p]; !taken {
 				v.networkOf[p] = i
 			}
 		}
+		top := v.enter(n.Part)
 		v.guard(path+".classes", n.Classes)
 		v.period(path, n.Period)
 		checkValues(v, path, networkKeys, n)
-		v.outerOf = append(v.outerOf, v.settings(path, &n.Settings, v.global))
+		v.outerOf = append(v.outerOf, v.settings(path, &n.Settings, top))
 	}
 }
 
@@ -282,11 +290,12 @@ func (v *validator) subnets() {
 		path := "subnets[" + strconv.Itoa(i) + "]"
 		ok := v.prefix(path+".prefix", c.Subnets[i].Prefix)
 		if other, found := overlapping[i]; ok && found {
-			v.problem(path+".prefix", "%s overlaps %s of subnets[%d]: prefixes must be disjoint",
-				c.Subnets[i].Prefix, c.Subnets[other].Prefix, other)
+			v.problem(path+".prefix", "%s overlaps %s of %s: prefixes must be disjoint",
+				c.Subnets[i].Prefix, c.Subnets[other].Prefix, v.describe("subnets", other))
 		}
 		v.subnet(path, &c.Subnets[i], ok, onLink)
 	}
+	v.enter("")
 	v.delegations()
 	v.keaIDs()
 }
@@ -358,7 +367,7 @@ func (v *validator) prefix(path string, p netip.Prefix) bool {
 const interfaceNameMax = 15
 
 func (v *validator) subnet(path string, s *Subnet, prefixOK bool, onLink map[linkName]string) {
-	outer, link := v.global, s.Prefix.String()
+	outer, link := v.enter(s.Part), s.Prefix.String()
 	if i, ok := v.networkOf[s.Prefix]; ok {
 		outer, link = v.outerOf[i], "shared-networks["+strconv.Itoa(i)+"]"
 		v.noIdentity(path, &s.Identity, "within a shared network")

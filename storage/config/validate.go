@@ -63,9 +63,13 @@ func (c *Config) validateUnder(defaults *Effective) []Problem {
 		v.isClass[name] = new(Class)
 	}
 	for i := range c.Classes {
-		v.isClass[c.Classes[i].Name] = &c.Classes[i]
+		if first := v.isClass[c.Classes[i].Name]; first == nil || first.Part == c.Classes[i].Part {
+			v.isClass[c.Classes[i].Name] = &c.Classes[i]
+		}
 	}
 	v.global = v.settings("", &c.Settings, v.global)
+	v.tops = make(map[string]*Effective, len(c.Parts))
+	v.parts()
 	checkValues(v, "", topKeys, c)
 	v.knownServers()
 	v.serverDUIDs()
@@ -93,7 +97,9 @@ type validator struct {
 	definitions *option.Definitions
 	defaults    *Effective // of the feature level; nil means the latest
 	global      *Effective
+	tops        map[string]*Effective // of the parts
 	problems    []Problem
+	part        string // of the element being checked
 	family      Family // of the subnet being checked; AnyFamily outside subnets
 
 	networkOf  map[netip.Prefix]int // index of the shared network that names the prefix
@@ -115,6 +121,11 @@ type indexed[T any] struct {
 func (v *validator) problem(path, format string, args ...any) {
 	p := Problem{Path: strings.TrimPrefix(path, "."), Text: fmt.Sprintf(format, args...)}
 	v.problems = append(v.problems, p)
+}
+
+// describe names element i of a list at the top of the configuration.
+func (v *validator) describe(list string, i int) string {
+	return v.config.DescribePath(element(list, i))
 }
 
 // settings checks s, which is at path and inherits from outer, and returns the effective settings.
@@ -202,16 +213,25 @@ func (v *validator) lifetimes(path string, s *Settings, outer, e *Effective) {
 // leaseOfClasses checks the lease times of classes in combination with the subnets and pools that they
 // override (V4-064). They can conflict there even if they fit the global lease times.
 func (v *validator) leaseOfClasses() {
-	outer := v.globalLeaseBounds()
-	known := map[leaseBounds]bool{outer: true}
-	v.eachLeaseBounds(func(_ *Subnet, where string, b leaseBounds) {
-		if known[b] {
+	type inPart struct {
+		leaseBounds
+		part string
+	}
+	known := map[inPart]bool{{leaseBounds: v.topLeaseBounds("")}: true}
+	v.eachLeaseBounds(func(s *Subnet, where string, b leaseBounds) {
+		if known[inPart{b, s.Part}] {
 			return
 		}
-		known[b] = true
+		ofMain := !known[inPart{leaseBounds: b}]
+		known[inPart{b, s.Part}] = true
+		known[inPart{leaseBounds: b}] = true
 		for i := range v.config.Classes {
-			l := &v.config.Classes[i].Lease
-			if in := b.under(l); *l != (LeaseTimes{}) && (in.least > in.usual || in.usual > in.longest()) {
+			class := &v.config.Classes[i]
+			applies := class.Part == "" && ofMain || class.Part != "" && class.Part == s.Part
+			if !applies || class.Lease == (LeaseTimes{}) {
+				continue
+			}
+			if in := b.under(&class.Lease); in.least > in.usual || in.usual > in.longest() {
 				v.problem("classes["+strconv.Itoa(i)+"].lease", "in %s the lease times would be min %s, default %s "+
 					"and max %s, which are not in ascending order: also set the values that do not fit in this class", where,
 					FormatSeconds(in.least), FormatSeconds(in.usual), FormatSeconds(in.longest()))
@@ -220,16 +240,24 @@ func (v *validator) leaseOfClasses() {
 	})
 }
 
-// globalLeaseBounds returns the lease times at the top of the configuration.
-func (v *validator) globalLeaseBounds() leaseBounds {
-	return cmp.Or(v.defaults, defaultSettings()).leaseBounds().under(&v.config.Lease)
+// topLeaseBounds returns the lease times that the links of a part inherit.
+func (v *validator) topLeaseBounds(part string) leaseBounds {
+	b := cmp.Or(v.defaults, defaultSettings()).leaseBounds()
+	for _, level := range v.config.topOf(part) {
+		b = b.under(&level.Lease)
+	}
+	return b
 }
 
 // eachLeaseBounds calls check with the lease times of each subnet and each pool, for clients of no class.
 func (v *validator) eachLeaseBounds(check func(s *Subnet, where string, b leaseBounds)) {
-	outer := v.globalLeaseBounds()
+	var top leaseBounds
 	for i := range v.config.Subnets {
-		s, b := &v.config.Subnets[i], outer
+		s := &v.config.Subnets[i]
+		if i == 0 || s.Part != v.config.Subnets[i-1].Part {
+			top = v.topLeaseBounds(s.Part)
+		}
+		b := top
 		if n, ok := v.networkOf[s.Prefix]; ok {
 			b = b.under(&v.config.SharedNetworks[n].Lease)
 		}
@@ -464,14 +492,16 @@ func (v *validator) definition(path string, o *OptionDefinition, first uint8, se
 	if why := checkName(o.Name); why != "" {
 		v.problem(path+".name", "%s", why)
 	} else if first, taken := seen.names[o.Name]; taken {
-		v.problem(path+".name", "%s is already defined by %s: use a unique name", o.Name, first)
+		v.problem(path+".name", "%s is already defined by %s: use a unique name", o.Name,
+			v.config.DescribePath(first))
 	} else {
 		seen.names[o.Name] = path
 	}
 	if o.Code < first || o.Code == 255 {
 		v.problem(path+".code", "%d: the code must be from %d to 254", o.Code, first)
 	} else if at, taken := seen.codes[o.Code]; taken {
-		v.problem(path+".code", "%d is already defined by %s: use a unique code", o.Code, at)
+		v.problem(path+".code", "%d is already defined by %s: use a unique code", o.Code,
+			v.config.DescribePath(at))
 	} else {
 		seen.codes[o.Code] = path
 	}
@@ -532,12 +562,12 @@ func (v *validator) optionSpaces() {
 		}
 		for j, first := range v.config.OptionSpaces[:i] {
 			if first.Name == s.Name && s.Name != "" {
-				v.problem(path+".name", "%s is already defined by option-spaces[%d]: use a unique name", s.Name, j)
+				v.problem(path+".name", "%s is already defined by %s: use a unique name", s.Name,
+					v.describe("option-spaces", j))
 			}
 			if first.Enterprise == s.Enterprise && s.Enterprise != 0 {
-				v.problem(path+".enterprise", "%d already has its sub-options in option-spaces[%d]: use one space per "+
-					"enterprise",
-					s.Enterprise, j)
+				v.problem(path+".enterprise", "%d already has its sub-options in %s: use one space per enterprise",
+					s.Enterprise, v.describe("option-spaces", j))
 			}
 		}
 		seen := newDefinitionSet()
@@ -667,7 +697,8 @@ func (v *validator) reservation(at, link string, r *Reservation, outer *Effectiv
 		case link == "":
 			v.problem(at, "%s already has a global reservation: %s; a client can have only one", name, first)
 		default:
-			v.problem(at, "%s already has a reservation on this link: %s; a client can have only one", name, first)
+			v.problem(at, "%s already has a reservation on this link: %s; a client can have only one", name,
+				v.config.DescribePath(first))
 		}
 	}
 	for _, name := range r.AllHostnames() {
@@ -696,7 +727,7 @@ func (v *validator) reservation(at, link string, r *Reservation, outer *Effectiv
 func (v *validator) reservedOnce(path string, a netip.Addr) bool {
 	if first, taken := v.reservedBy[a]; taken {
 		v.problem(path+".address", "%s is already the address of %s: an address can be reserved only once", a,
-			first)
+			v.config.DescribePath(first))
 		return false
 	}
 	v.reservedBy[a] = path
@@ -709,7 +740,7 @@ func (v *validator) reservedAddress(path string, a netip.Addr, s *Subnet) {
 		where := ""
 		for _, p := range v.prefixes {
 			if p.value.Contains(a) {
-				where = fmt.Sprintf(": move the reservation to subnets[%d], %s", p.index, p.value)
+				where = fmt.Sprintf(": move the reservation to %s, %s", v.describe("subnets", p.index), p.value)
 			}
 		}
 		v.problem(path, "%s lies outside %s%s", a, s.Prefix, where)
@@ -846,20 +877,25 @@ func (v *validator) eachLevel(look func(path string, s *Settings, around []*Sett
 	}
 	c := v.config
 	global := level("", &c.Settings, nil)
+	tops := map[string][]*Settings{"": global}
+	for i := range c.Parts {
+		tops[c.Parts[i].Name] = level(element("parts", i), &c.Parts[i].Settings, global)
+	}
 	for i := range c.Classes {
-		level(element("classes", i), &c.Classes[i].Settings, global)
+		level(element("classes", i), &c.Classes[i].Settings, tops[c.Classes[i].Part])
 	}
 	for i := range c.Reservations {
 		level(element("reservations", i), &c.Reservations[i].Settings, global)
 	}
 	networks := make([][]*Settings, len(c.SharedNetworks))
 	for i := range c.SharedNetworks {
-		networks[i] = level(element("shared-networks", i), &c.SharedNetworks[i].Settings, global)
+		n := &c.SharedNetworks[i]
+		networks[i] = level(element("shared-networks", i), &n.Settings, tops[n.Part])
 	}
 	for i := range c.Subnets {
 		s := &c.Subnets[i]
 		path := element("subnets", i)
-		around := global
+		around := tops[s.Part]
 		if n, ok := v.networkOf[s.Prefix]; ok {
 			around = networks[n]
 		}

@@ -28,6 +28,7 @@ func (c *Config) WarningsExcept(withheld func(netip.Addr) bool) []Problem {
 	v.coveredSubnets()
 	v.minimumsAboveMaximums()
 	v.uselessZones(c)
+	v.unusedPrefixes()
 	v.exposedReceivers(c)
 	v.exposedSources(c)
 	v.sameKeaNumbers()

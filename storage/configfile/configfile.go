@@ -26,6 +26,7 @@ import (
 // Problem is one error in a file. Line and Column count from 1; 0 means the whole file.
 type Problem struct {
 	File   string
+	Part   string // to which the file belongs; empty for the main text
 	Line   int
 	Column int
 	Path   string // such as subnets[0].pools[1].range; empty if no key is involved
@@ -53,8 +54,8 @@ var reference string
 // Reference returns an example with every key, its default, unit and source.
 func Reference() string { return reference }
 
-// Decode reads a configuration. name is the file name to use in problems. It returns either nil and the
-// problems, or a Config that passes Validate and all checks.
+// Decode reads a configuration that has a single text. name is the file name to use in problems. It returns
+// either nil and the problems, or a Config that passes Validate and all checks.
 func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem) {
 	return decodeInPieces(name, src, pieceLen, checks)
 }
@@ -65,42 +66,75 @@ func decodeInPieces(name string, src []byte, pieceLen int, checks []Check) (*con
 
 func decodeInto(c *config.Config, name string, src []byte, pieceLen int, checks []Check,
 ) (*config.Config, []Problem) {
+	defer oneLargeAtATime(len(src))()
+	return Site{}.finish([]*decoder{begin(c, name, src, pieceLen)}, nil, checks)
+}
+
+// begin parses a text, and reads the keys that other texts depend on into c: the name of the part, and the
+// option definitions.
+func begin(c *config.Config, name string, src []byte, pieceLen int) *decoder {
 	d := &decoder{
 		name: name, at: make(map[string]position), inside: make(map[string]position), config: c,
 		cut: make(map[string]span), pieceLen: pieceLen,
 	}
-	text, problems := Text(name, src)
-	if len(problems) > 0 {
-		return nil, problems
+	d.source, d.broken = Text(name, src)
+	if d.broken != nil {
+		d.source = ""
+		return d
 	}
-	if len(text) > largeFrom {
-		decodingLarge.Lock()
-		defer decodingLarge.Unlock()
+	root, ok := d.parse(d.outline(span{text: PastedBlanks(d.source)}))
+	if _, empty := root.(*ast.NullNode); !ok || empty || root == nil {
+		return d
 	}
-	if root, ok := d.parse(d.outline(span{text: PastedBlanks(text)})); ok {
-		d.root(root)
+	for _, v := range valuesOf(d, "", root, fileForm) {
+		k := &fileForm.keys[v.key]
+		if slices.Contains([]string{"part", "option-definitions", "option-spaces"}, k.name) {
+			k.take(d, v.path, v.node, c)
+		} else {
+			d.rest = append(d.rest, v)
+		}
 	}
+	c.Part = config.PartNamed(c.Part)
+	return d
+}
+
+// readRest reads the keys that begin has left. main has the lease times that the text inherits.
+func (d *decoder) readRest(definitions *option.Definitions, main *config.LeaseTimes) {
+	d.definitions = definitions
+	for _, v := range d.rest {
+		k := &fileForm.keys[v.key]
+		if d.config.Part != "" && !k.inherited && !config.FitsPart(k.name) {
+			d.report(d.at[v.path], v.path, "%s", config.OnlyInMain)
+			continue
+		}
+		k.take(d, v.path, v.node, d.config)
+	}
+	d.rest = nil
+	d.config.FitLeaseTimesUnder(main)
+}
+
+// result returns the problems of the text in the order of its lines.
+func (d *decoder) result() []Problem {
 	if d.broken != nil { // Nothing else that was found is reliable.
-		d.problems, d.ours = d.broken, false
-	} else if len(d.problems) <= problemsMax {
-		d.validate(checks)
+		d.problems = d.broken
+		d.ours = false
 	}
-	if len(d.problems) > 0 {
-		if !d.ours {
-			if theirs := foreign(name, text); theirs != nil {
-				return nil, theirs
-			}
+	if len(d.problems) > 0 && !d.ours {
+		if theirs := foreign(d.name, d.source); theirs != nil {
+			return theirs
 		}
-		slices.SortStableFunc(d.problems, func(a, b Problem) int {
-			return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
-		})
-		if len(d.problems) > problemsMax {
-			d.problems = d.problems[:problemsMax]
-			d.report(position{}, "", "more than %d problems: correct those above first", problemsMax)
-		}
-		return nil, d.problems
 	}
-	return d.config, nil
+	slices.SortStableFunc(d.problems, func(a, b Problem) int {
+		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
+	})
+	if len(d.problems) > problemsMax {
+		d.problems = d.problems[:problemsMax]
+		d.report(position{}, "", "more than %d problems: correct those above first", problemsMax)
+	}
+	for i := range d.problems {
+		d.problems[i].Part = d.config.Part
+	}
+	return d.problems
 }
 
 const (
@@ -114,10 +148,21 @@ const (
 
 var decodingLarge sync.Mutex
 
+// oneLargeAtATime waits until texts of that size may be decoded. The caller then calls done.
+func oneLargeAtATime(size int) (done func()) {
+	if size <= largeFrom {
+		return func() {}
+	}
+	decodingLarge.Lock()
+	return decodingLarge.Unlock
+}
+
 // decoder reads one file.
 type decoder struct {
 	name        string
-	config      *config.Config
+	source      string
+	config      *config.Config // the content of this text
+	rest        []keyValue     // the keys at the top that are not read yet
 	definitions *option.Definitions
 	problems    []Problem
 	at          map[string]position // the position of every path in the file
@@ -223,16 +268,9 @@ func abridged(text string) string {
 	return strings.ToValidUTF8(text[:problemLenMax/10]+"…"+text[len(text)-problemLenMax/5:], "")
 }
 
-// validate adds the problems that Validate and the checks find, with their positions in the file.
+// place adds the problems that Validate and the checks have found, with their positions in the file.
 // Consequences of known problems are omitted: an unreadable range is not also reported as missing.
-func (d *decoder) validate(checks []Check) {
-	found := d.config.Validate()
-	for _, check := range checks {
-		found = append(found, check(d.config)...)
-	}
-	if len(found) == 0 {
-		return
-	}
+func (d *decoder) place(found []config.Problem) {
 	read, around := make(map[string]bool), make(map[string]bool) // paths with a problem, and their ancestors
 	for _, p := range d.problems {
 		read[p.Path] = true
@@ -267,19 +305,6 @@ func (d *decoder) positionAt(path string) position {
 		path = outer(path)
 	}
 	return position{1, 1}
-}
-
-// root reads the whole file.
-func (d *decoder) root(n ast.Node) {
-	d.definitions = d.config.Definitions()
-	if n == nil {
-		return
-	}
-	if _, ok := n.(*ast.NullNode); ok {
-		return
-	}
-	mapping(d, "", n, d.config, fileForm)
-	d.config.FitLeaseTimes()
 }
 
 // ParseHardware is like config.ParseHardware, but first trims the white space that pasted text often has.

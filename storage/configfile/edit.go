@@ -10,7 +10,7 @@ import (
 
 // Edit is a change to one reservation in a hand-written configuration text.
 type Edit struct {
-	Subnet int // the index of the subnet, from 0; Global for a global reservation
+	Subnet int // the index of the subnet in the joined configuration, from 0; Global for a global reservation
 	Index  int // the index in the list of reservations
 	Kind   EditKind
 }
@@ -35,14 +35,22 @@ func sameStored(a, b *config.Config) bool {
 	return errA == nil && errB == nil && bytes.Equal(x, y)
 }
 
-// Rewrite changes text, which decodes to old, so that it decodes to updated, the result of this edit. The
-// rest of the text is preserved, including comments, order, quotes and indentation. A comment directly above
-// a reservation is removed with the reservation.
+// PartIn returns the part of c whose text the edit changes.
+func (e Edit) PartIn(c *config.Config) string {
+	if e.Subnet == Global {
+		return ""
+	}
+	return c.Subnets[e.Subnet].Part
+}
+
+// Rewrite changes text, which is that of the edit's part in old, so that it gives updated, the result of this
+// edit. The rest of the text is preserved, including comments, order, quotes and indentation. A comment
+// directly above a reservation is removed with the reservation.
 //
 // The result always decodes to updated. If the reservation cannot be changed in place, Rewrite rewrites the
 // reservation, then its list, and as a last resort the whole text.
 func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) {
-	at, list, w := e.path(), e.listIn(updated), &writer{definitions: updated.Definitions()}
+	at, list, w := e.path(old), e.listIn(updated), &writer{definitions: updated.Definitions()}
 	for i, try := range []func(*editor) bool{
 		func(ed *editor) bool {
 			switch e.Kind {
@@ -69,30 +77,35 @@ func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) 
 			break // No edit can repair a text that did not match the old configuration.
 		}
 	}
-	all, err := Encode(updated)
+	all, err := EncodePart(updated, e.PartIn(old))
 	return string(all), err
 }
 
-// AppendReservations is like Rewrite for an edit that appends any number of reservations to the subnets.
-func AppendReservations(text string, old, updated *config.Config) (string, error) {
+// AppendReservations is like Rewrite for an edit that appends any number of reservations to the subnets. text
+// is that of a part, and gets the reservations of that part.
+func AppendReservations(text, part string, old, updated *config.Config) (string, error) {
 	ed, w, ok := newEditor(text), &writer{definitions: updated.Definitions()}, true
 	for i := range updated.Subnets {
+		if updated.Subnets[i].Part != part {
+			continue
+		}
 		var elements []string
 		for _, r := range updated.Subnets[i].Reservations[len(old.Subnets[i].Reservations):] {
 			elements = append(elements, w.reservation(&r))
 		}
-		ok = ok && (len(elements) == 0 || ed.addAll(Edit{Subnet: i}.path().outer(), elements))
+		ok = ok && (len(elements) == 0 || ed.addAll(Edit{Subnet: i}.path(old).outer(), elements))
 	}
 	if ok && means(ed.text, updated, old) {
 		return ed.text, nil
 	}
-	all, err := Encode(updated)
+	all, err := EncodePart(updated, part)
 	return string(all), err
 }
 
-// means reports whether a text decodes to want, if it gets the pinned defaults of old.
+// means reports whether a text gives its part the content that it has in want, if it gets the pinned defaults
+// of old.
 func means(text string, want, old *config.Config) bool {
-	c, _ := Decode("", []byte(text))
+	c, _ := Site{Config: want}.Decode([]File{{Text: text}}, nil)
 	if c == nil {
 		return false
 	}
@@ -105,11 +118,12 @@ func means(text string, want, old *config.Config) bool {
 	return err == nil && sameStored(c, filled)
 }
 
-func (e Edit) path() path {
+func (e Edit) path(c *config.Config) path {
 	if e.Subnet == Global {
 		return path{"reservations", strconv.Itoa(e.Index)}
 	}
-	return Part{e.Subnet, Whole}.path().inner("reservations", strconv.Itoa(e.Index))
+	_, subnet := c.SubnetInText(e.Subnet)
+	return Element{subnet, Whole}.path().inner("reservations", strconv.Itoa(e.Index))
 }
 
 // listIn returns the list that the edit is about.
@@ -150,18 +164,18 @@ func changeKeys(e *editor, at path, w *writer, old, updated *config.Reservation)
 	return true
 }
 
-// Part is a subnet in the text of a configuration, or one of its pools. The methods that change a text
+// Element is a subnet in the text of a configuration, or one of its pools. The methods that change a text
 // preserve the rest of it, and return false if the text can only be changed by hand. The caller must validate
 // the result.
-type Part struct {
+type Element struct {
 	Subnet int // counted from 0; Whole for the top of the file
 	Pool   int // counted from 0; Whole for the subnet itself
 }
 
-// Whole is Part.Pool of a subnet itself.
+// Whole is Element.Pool of a subnet itself.
 const Whole = -1
 
-func (p Part) path() path {
+func (p Element) path() path {
 	if p.Subnet == Whole {
 		return nil
 	}
@@ -171,26 +185,31 @@ func (p Part) path() path {
 	return path{"subnets", strconv.Itoa(p.Subnet), "pools", strconv.Itoa(p.Pool)}
 }
 
-// Add returns text with the part appended to its list. yaml is the part in block style, without a dash.
-func (p Part) Add(text, yaml string) (string, bool) {
+// Add returns text with the element appended to its list. yaml is the element in block style, without a dash.
+func (p Element) Add(text, yaml string) (string, bool) {
 	e := newEditor(text)
 	ok := e.add(p.path().outer(), yaml, []string{"prefix", "pools"}) // The first pool follows the prefix.
-	if strings.HasPrefix(e.text, text+"\n") && !strings.HasSuffix(e.text, "\n") {
-		e.text += "\n"
-	}
-	return e.text, ok
+	return withLastLineEnded(e.text, text), ok
 }
 
-// Remove returns text without the part and the comment directly above it.
-func (p Part) Remove(text string) (string, bool) {
+// withLastLineEnded ends the last line of an edited text, if that line was appended to the old text.
+func withLastLineEnded(edited, old string) string {
+	if strings.HasPrefix(edited, old+"\n") && !strings.HasSuffix(edited, "\n") {
+		return edited + "\n"
+	}
+	return edited
+}
+
+// Remove returns text without the element and the comment directly above it.
+func (p Element) Remove(text string) (string, bool) {
 	e := newEditor(text)
 	ok := e.remove(p.path())
 	return e.text, ok
 }
 
-// Set returns text with a new value for one key of the part, such as name or lease.default. value must come
-// from Quoted or List, or pass IsValue; an empty value removes the key.
-func (p Part) Set(text, key, value string) (string, bool) {
+// Set returns text with a new value for one key of the element, such as name or lease.default. value must
+// come from Quoted or List, or pass IsValue; an empty value removes the key.
+func (p Element) Set(text, key, value string) (string, bool) {
 	e, at, order := newEditor(text), p.path(), subnetForm.order()
 	if p.Subnet == Whole {
 		order = fileForm.order()
@@ -227,15 +246,15 @@ func (p Part) Set(text, key, value string) (string, bool) {
 
 // SetList is Set for a list. was holds the elements of the text, in the same spelling as texts. So the
 // elements that stay keep their own spelling and their comments.
-func (p Part) SetList(text, key string, was, texts []string) (string, bool) {
+func (p Element) SetList(text, key string, was, texts []string) (string, bool) {
 	e := newEditor(text)
 	ok := e.set(p.path().inner(key), List(texts), List(was), subnetForm.order())
 	return e.text, ok
 }
 
-// Values returns the keys of a mapping in the part, such as options, with their values in the syntax of the
-// configuration file on one line.
-func (p Part) Values(text, group string) map[string]string {
+// Values returns the keys of a mapping in the element, such as options, with their values in the syntax of
+// the configuration file on one line.
+func (p Element) Values(text, group string) map[string]string {
 	e, values := newEditor(text), make(map[string]string)
 	m, _ := e.find(p.path().inner(group))
 	for _, pair := range m.value.parts {
@@ -269,7 +288,7 @@ func List(texts []string) string {
 	return flow(texts, quote)
 }
 
-// ClassAt is a class in the text of a configuration, counted from 0. Its methods work like those of Part.
+// ClassAt is a class in the main text, counted from 0. Its methods work like those of Element.
 type ClassAt int
 
 const classesKey = "classes"
@@ -284,14 +303,15 @@ func (c ClassAt) Add(text, yaml string) (string, bool) {
 	return e.text, ok
 }
 
-// AppendClasses changes text, which decodes to old, so that it decodes to updated, which has at least one
-// further class after those of old. As a last resort it rewrites the whole text.
+// AppendClasses changes text, which is the main text of old, so that it gives updated, whose main text has at
+// least one further class after those of old. As a last resort it rewrites the whole text.
 func AppendClasses(text string, old, updated *config.Config) (string, error) {
 	w := &writer{definitions: updated.Definitions()}
 	var added []string
-	for i := len(old.Classes); i < len(updated.Classes); i++ {
+	classes := updated.TextOf("").Classes
+	for i := len(old.TextOf("").Classes); i < len(classes); i++ {
 		w.b.Reset()
-		write(w, &updated.Classes[i], classForm)
+		write(w, &classes[i], classForm)
 		added = append(added, strings.TrimSuffix(w.b.String(), "\n"))
 	}
 	e := newEditor(text)
@@ -299,7 +319,7 @@ func AppendClasses(text string, old, updated *config.Config) (string, error) {
 	if ok && means(e.text, updated, old) {
 		return e.text, nil
 	}
-	all, err := Encode(updated)
+	all, err := EncodePart(updated, "")
 	return string(all), err
 }
 

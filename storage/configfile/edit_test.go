@@ -402,7 +402,7 @@ func anyEdit(t *rapid.T, c *config.Config) (*config.Config, Edit) {
 // is gone.
 func wantOthersUnchanged(t *rapid.T, e Edit, before, after string) {
 	ed := newEditor(before)
-	item, ok := ed.find(e.path())
+	item, ok := ed.find(e.path(new(config.Config)))
 	if !ok && e.Kind != Add {
 		t.Fatalf("not understood:\n%s", before)
 	}

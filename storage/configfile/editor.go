@@ -17,13 +17,13 @@ import (
 //   - Edit, for reservations, gets the old and the new configuration, and checks that the text means the new
 //     one. If the check fails, it regenerates the reservation, then its list, and then the whole text,
 //     because a script cannot edit by hand.
-//   - Part, for subnets and pools, gets the values as the user typed them, and checks that the text is valid
-//     and that only this subnet differs. If the check fails, it refuses the draft, because a person is
+//   - Element, for subnets and pools, gets the values as the user typed them, and checks that the text is
+//     valid and that only this subnet differs. If the check fails, it refuses the draft, because a person is
 //     present and would not want to lose all comments.
 //
-// Part does not accept a configuration, because the API would need a second parser for every value, with its
-// own messages. Instead, the decoder reports a wrong value, and the path of the problem identifies the field
-// of the form.
+// Element does not accept a configuration, because the API would need a second parser for every value, with
+// its own messages. Instead, the decoder reports a wrong value, and the path of the problem identifies the
+// field of the form.
 
 // path leads from the top of a text to a value. Each step is a key, or the index of a list element in digits.
 type path []string
@@ -174,7 +174,11 @@ func (e *editor) addAll(at path, elements []string) bool {
 	}
 	last := l.parts[len(l.parts)-1]
 	dash := column(e.text, last.from)
-	e.insertLines(e.behind(last.value.to, dash), dash, strings.Join(humanize.Each(elements[1:], dashed), "\n"))
+	rest := elements[1:]
+	if last.value.flow {
+		rest = humanize.Each(rest, inBrackets)
+	}
+	e.insertLines(e.behind(last.value.to, dash), dash, strings.Join(humanize.Each(rest, dashed), "\n"))
 	return true
 }
 

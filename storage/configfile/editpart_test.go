@@ -32,19 +32,19 @@ func TestPart_Set(t *testing.T) {
 		"the last time":        {Whole, "lease.default", "", "    lease: {default: 8h}\n", ""},
 		"one time less":        {Whole, "lease.default", "", "    lease:\n      default: 8h\n      max: 24h\n", "    lease:\n      max: 24h\n"},
 	} {
-		got, ok := Part{1, c.pool}.Set(head+c.before, c.key, Quoted(c.value))
+		got, ok := Element{1, c.pool}.Set(head+c.before, c.key, Quoted(c.value))
 		if !ok || got != head+c.after {
 			t.Errorf("%s: %v, got\n%s\nwant\n%s", name, ok, got, head+c.after)
 		}
 	}
 	const lists = "    options:\n      # Both answer.\n      routers:\n        - \"10.67.0.1\" # left\n        - \"10.67.0.2\" # right\n"
-	got, ok := Part{1, Whole}.Set(head+lists, "options.routers", List([]string{"10.67.0.2", "10.67.0.3"}))
+	got, ok := Element{1, Whole}.Set(head+lists, "options.routers", List([]string{"10.67.0.2", "10.67.0.3"}))
 	want := strings.Replace(strings.Replace(lists, "        - \"10.67.0.1\" # left\n", "", 1), "# right\n", "# right\n        - 10.67.0.3\n", 1)
 	if !ok || got != head+want {
 		t.Errorf("%v, got\n%s\nwant\n%s", ok, got, head+want)
 	}
 	for _, text := range []string{"", "subnets: []\n", "subnets: 1\n", "subnets: [{prefix: 10.67.0.0/16}]\n", "a: &b 1\n" + head} {
-		if got, ok := (Part{1, Whole}).Set(text, "name", "x"); ok {
+		if got, ok := (Element{1, Whole}).Set(text, "name", "x"); ok {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
@@ -85,7 +85,7 @@ func TestPart_SetKeepsComments(t *testing.T) {
 	} {
 		for _, ending := range []string{"\n", "\r\n"} {
 			text := func(s string) string { return strings.ReplaceAll(head+s+"\n", "\n", ending) }
-			got, ok := Part{Pool: Whole}.Set(text(c.before), c.key, c.value)
+			got, ok := Element{Pool: Whole}.Set(text(c.before), c.key, c.value)
 			if _, problems := Decode("", []byte(got)); !ok || got != text(c.after) || problems != nil {
 				t.Errorf("%s: got %v, %v,\n%q, want\n%q", name, ok, problems, got, text(c.after))
 			}

@@ -10,20 +10,35 @@ import (
 	"port67/storage/option"
 )
 
-// Encode writes c in canonical form, so the same configuration always yields the same text. Decode reads it
-// back as an equal Config. Encode fails if c is not valid.
+// Encode writes c, which must have a single text, in canonical form. So the same configuration always yields
+// the same text, and Decode reads it back as an equal Config. Encode fails if c is not valid.
 func Encode(c *config.Config) ([]byte, error) {
-	if problems := c.Validate(); len(problems) > 0 {
-		return nil, fmt.Errorf("configuration: %s", problems[0])
+	if len(c.Parts) > 0 {
+		return nil, fmt.Errorf("configuration: part %s needs a text of its own", c.Parts[0].Name)
 	}
-	return encode(c), nil
+	return EncodePart(c, "")
 }
 
-// encode is Encode for a Config that is known to be valid.
-func encode(c *config.Config) []byte {
+// EncodePart is Encode for one of the texts of c.
+func EncodePart(c *config.Config, part string) ([]byte, error) {
+	if problems := c.Validate(); len(problems) > 0 {
+		return nil, fmt.Errorf("configuration: %s: %s", c.DescribePath(problems[0].Path), problems[0].Text)
+	}
+	return encode(c, part), nil
+}
+
+// encode is EncodePart for a Config that is known to be valid.
+func encode(c *config.Config, part string) []byte {
 	w := &writer{definitions: c.Definitions()}
-	write(w, c, fileForm)
+	write(w, c.TextOf(part), fileForm)
 	return []byte(w.b.String())
+}
+
+// EncodeSubnet returns a subnet in block style, without a dash. It has the option definitions of c.
+func EncodeSubnet(c *config.Config, s *config.Subnet) string {
+	w := &writer{definitions: c.Definitions()}
+	write(w, s, subnetForm)
+	return strings.TrimSuffix(w.b.String(), "\n")
 }
 
 // writer writes YAML in block style, the leaves in flow style.

@@ -43,12 +43,12 @@ var (
 		"reservation-sources": replacingOf(func(c *config.Config) *[]config.Source { return &c.Sources },
 			sourceForm),
 		"relays": replacingOf(func(c *config.Config) *[]config.Relay { return &c.Relays }, relayForm),
-		"option-definitions": reloading(definitions(func(c *config.Config) *[]config.OptionDefinition {
+		"option-definitions": definitions(func(c *config.Config) *[]config.OptionDefinition {
 			return &c.OptionDefinitions
-		})),
-		"option-spaces": reloading(mappingsOf(func(c *config.Config) *[]config.OptionSpace {
+		}),
+		"option-spaces": mappingsOf(func(c *config.Config) *[]config.OptionSpace {
 			return &c.OptionSpaces
-		}, spaceForm)),
+		}, spaceForm),
 		"boot-scripts": {take: (*decoder).bootScripts, write: writeBootScripts},
 		"classes":      mappingsOf(func(c *config.Config) *[]config.Class { return &c.Classes }, classForm),
 		"shared-networks": matched(func(c *config.Config) *[]config.SharedNetwork { return &c.SharedNetworks },
@@ -134,16 +134,6 @@ func definitions[H any](at func(*H) *[]config.OptionDefinition) key[H] {
 			d.report(positionOf(n.GetToken()), path, "code missing: add the number of the option")
 		}
 	})
-}
-
-// reloading wraps k so that the decoder reloads its option definitions after reading k.
-func reloading(k key[config.Config]) key[config.Config] {
-	take := k.take
-	k.take = func(d *decoder, path string, n ast.Node, c *config.Config) {
-		take(d, path, n, c)
-		d.definitions = c.Definitions()
-	}
-	return k
 }
 
 // expression returns a key whose value is an expression. It records where the expression begins in the file.

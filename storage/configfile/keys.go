@@ -214,16 +214,25 @@ func mappingsOf[H, E any](at func(*H) *[]E, of *form[E]) key[H] {
 
 // mapping reads a mapping into h. It reports every unknown or duplicate key.
 func mapping[H any](d *decoder, path string, n ast.Node, h *H, f *form[H]) {
+	for _, v := range valuesOf(d, path, n, f) {
+		f.keys[v.key].take(d, v.path, v.node, h)
+	}
+}
+
+// keyValue is the value of a key of a form.
+type keyValue struct {
+	keyIndex
+	path string
+	node ast.Node
+}
+
+// valuesOf returns the values of the known keys of a mapping, in the order in which they must be read.
+func valuesOf[H any](d *decoder, path string, n ast.Node, f *form[H]) []keyValue {
 	pairs, ok := d.pairs(path, n)
 	if !ok {
-		return
+		return nil
 	}
-	type value struct {
-		keyIndex
-		path string
-		node ast.Node
-	}
-	values := make([]value, 0, len(pairs))
+	values := make([]keyValue, 0, len(pairs))
 	found := make(map[string]*ast.MappingValueNode, len(pairs))
 	for _, p := range pairs {
 		name, at := keyText(p), positionOf(p.Key.GetToken())
@@ -239,15 +248,13 @@ func mapping[H any](d *decoder, path string, n ast.Node, h *H, f *form[H]) {
 			d.report(at, here, "%s", f.keys[k.key].refused)
 		default:
 			d.ours = true
-			values = append(values, value{k, here, p.Value})
+			values = append(values, keyValue{k, here, p.Value})
 		}
 		d.at[here] = startOf(p.Value)
 		found[name] = p
 	}
-	slices.SortFunc(values, func(a, b value) int { return a.name - b.name })
-	for _, v := range values {
-		f.keys[v.key].take(d, v.path, v.node, h)
-	}
+	slices.SortFunc(values, func(a, b keyValue) int { return a.name - b.name })
+	return values
 }
 
 // write writes the keys that are set in h.

@@ -9,25 +9,29 @@ import (
 	"port67/storage/config"
 )
 
-// DecodeOver adds the settings of a file to base, which it modifies, and returns the result as Decode does.
-// Mappings merge by key, and the file's value prevails. Subnets merge by prefix, and shared networks by name.
-// Classes, reservations, by-class and option definitions are appended, and other lists are replaced. The
-// indexes in the path of a problem are those of the result.
-func DecodeOver(base *config.Config, name string, src []byte, checks ...Check) (*config.Config, []Problem) {
-	return decodeInto(base, name, src, pieceLen, checks)
+// DecodeOver adds the settings of a file to base, which is the content of one text, and which it modifies. It
+// returns the result as Site.Decode does. Mappings merge by key, and the file's value prevails. Subnets merge
+// by prefix, and shared networks by name. Classes, reservations, by-class and option definitions are
+// appended, and other lists are replaced. The indexes in the path of a problem are those of the merged text.
+func (s Site) DecodeOver(base *config.Config, name string, src []byte, checks ...Check,
+) (*config.Config, []Problem) {
+	defer oneLargeAtATime(len(src))()
+	return s.finish([]*decoder{begin(base, name, src, pieceLen)}, nil, checks)
 }
 
-// Prefixes returns the prefixes of the subnets in a file for DecodeOver. It ignores all problems, because
-// such a file need not be valid without its base.
-func Prefixes(src []byte) (out []netip.Prefix) {
+// Peek returns the part that a file for DecodeOver names, and the prefixes of its subnets. readable is false
+// if the file is not YAML. Peek ignores all other problems, because such a file need not be valid without its
+// base.
+func Peek(src []byte) (part string, prefixes []netip.Prefix, readable bool) {
 	c := new(config.Config)
-	_, _ = decodeInto(c, "", src, pieceLen, nil) // DecodeOver reports the problems.
+	d := begin(c, "", src, pieceLen)
+	d.readRest(c.Definitions(), new(config.LeaseTimes)) // DecodeOver reports the problems.
 	for i := range c.Subnets {
 		if p := c.Subnets[i].Prefix; p.IsValid() {
-			out = append(out, p.Masked())
+			prefixes = append(prefixes, p.Masked())
 		}
 	}
-	return out
+	return c.Part, prefixes, d.broken == nil
 }
 
 // replaced makes k, the key of a list of mappings, replace the list of the base instead of extending it.

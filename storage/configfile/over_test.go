@@ -50,12 +50,12 @@ func TestDecodeOver(t *testing.T) {
 			if len(problems) > 0 {
 				t.Fatal(problems)
 			}
-			got, problems := DecodeOver(base, "site.yaml", []byte(c.site))
+			got, problems := Site{}.DecodeOver(base, "site.yaml", []byte(c.site))
 			if len(problems) > 0 {
 				t.Fatal(problems)
 			}
-			if string(encode(got)) != string(encode(want)) {
-				t.Errorf("got\n%s\nwant\n%s", encode(got), encode(want))
+			if string(encode(got, "")) != string(encode(want, "")) {
+				t.Errorf("got\n%s\nwant\n%s", encode(got, ""), encode(want, ""))
 			}
 		})
 	}
@@ -69,7 +69,7 @@ func TestDecodeOver_ProblemsHaveTheLinesOfTheFile(t *testing.T) {
 		"subnets:\n  - lease: 1h": "site.yaml:2:",
 	} {
 		base, _ := Decode("generated", []byte(generated))
-		_, problems := DecodeOver(base, "site.yaml", []byte(site))
+		_, problems := Site{}.DecodeOver(base, "site.yaml", []byte(site))
 		if got := fmt.Sprint(problems); !strings.HasPrefix(got, "["+want) {
 			t.Errorf("%q: got %s, want a problem at %s", site, got, want)
 		}

@@ -8,9 +8,14 @@
 # accept `infinite`. Percentages have at most one decimal. on, yes and true mean the same, and so do off, no and
 # false.
 
+# The part of the configuration that this text replaces. A part can have inherited settings, subnets, shared
+# networks, classes and option definitions. Its settings and classes apply only to its own subnets. See
+# docs/operations/parts.md. Default: main.
+part: main
+
 # ---- Inherited settings -----------------------------------------------------------------------------------
 # You can set these keys here, or in a shared network, subnet, pool, class or reservation. The innermost level that
-# sets a key wins, in this order: reservation, class, pool, subnet, shared network, top of the file. If a client is
+# sets a key wins, in this order: reservation, class, pool, subnet, shared network, part, main text. If a client is
 # in two classes, the first class in the file wins.
 
 # The lease time that clients get (option 51). A single time, as in `lease: 1h`, sets `default` and `max`, and
@@ -176,9 +181,12 @@ identity: {match: strict, firmware-handover: on, card-handover: off, old-device-
 # domain: The domain in which client names can be resolved. Unless the domain is in one of the `ddns-zones`, each
 #   node answers queries on port 53 for the domain and for the clients' addresses. `off` cancels the domain of an
 #   outer level. See docs/operations/names.md. Default: off. Levels: top, shared network, subnet. (RFC 1034 §3.1)
+# generate: The prefix of the names that clients without a name get in `ddns.domain`, and in their replies. With
+#   `ip`, the client at 10.67.1.22 is called `ip-10-67-1-22`. Reserved names and the names that clients send take
+#   precedence. `off` cancels the prefix of an outer level. Default: off. Levels: top, shared network, subnet.
 # transfer: Addresses or prefixes of the secondary DNS servers that may transfer the zones that the nodes serve.
 #   Servers that are listed by address are notified of changes. Levels: top. (RFC 5936)
-ddns: {domain: dhcp.example.org, transfer: [10.67.0.53]}
+ddns: {domain: dhcp.example.org, generate: ip, transfer: [10.67.0.53]}
 
 # The server that has the boot file (field `siaddr`). The value `node` means the node that answers the client. That
 # node needs `boot.folder` in its node file. 0.0.0.0 cancels the value of an outer level. (RFC 2131 §2)

@@ -62,6 +62,7 @@ func TestReference_HasEveryKey(t *testing.T) {
 	elsewhere := map[string]string{
 		"first": "part of a range", "last": "part of a range", "data": "the value of an option",
 		"guarded-options": "options with classes",
+		"parts":           "the keys at the top of other texts",
 		"path":            "where a boot file is",
 		"text":            "the value of a script",
 		"per-second":      "part of a rate", "burst": "part of a rate",
@@ -126,9 +127,7 @@ func TestReference_HasEveryKeyThatIsTaken(t *testing.T) {
 // The reference uses every key of every mapping. TestReference_Comments ensures that its default is shown.
 func TestReference_HasTheTables(t *testing.T) {
 	paths := make(map[string]bool) // of the keys in the reference, without list indexes
-	d := &decoder{at: make(map[string]position), inside: make(map[string]position), config: new(config.Config)}
-	root, _ := d.parse(span{text: Reference()})
-	d.root(root)
+	d := readWhole(Reference())
 	six := exampleOfIPv6(t)
 	maps.Copy(six.at, d.at)
 	for path := range six.at {
@@ -151,6 +150,13 @@ func TestReference_HasTheTables(t *testing.T) {
 	hasKeys(t, paths, "option-spaces.", tables.OptionSpace)
 }
 
+// readWhole reads a text without validating it.
+func readWhole(text string) *decoder {
+	d := begin(new(config.Config), "", []byte(text), pieceLen)
+	d.readRest(d.config.Definitions(), new(config.LeaseTimes))
+	return d
+}
+
 // exampleOfIPv6 decodes the commented-out example of the IPv6-only keys.
 func exampleOfIPv6(t *testing.T) *decoder {
 	_, part, _ := strings.Cut(Reference(), "# ---- IPv6 ")
@@ -160,17 +166,12 @@ func exampleOfIPv6(t *testing.T) *decoder {
 			b.WriteString(text)
 		}
 	}
-	d := &decoder{at: make(map[string]position), inside: make(map[string]position), config: new(config.Config)}
-	root, _ := d.parse(span{text: b.String()})
-	d.root(root)
-	d.validate(nil)
-	if len(d.problems) > 0 {
-		t.Errorf("%v", d.problems)
+	d := readWhole(b.String())
+	if problems := d.config.Validate(); len(problems)+len(d.problems) > 0 {
+		t.Errorf("%v %v", problems, d.problems)
 	}
-	again := &decoder{at: make(map[string]position), inside: make(map[string]position), config: new(config.Config)}
-	text := string(encode(d.config))
-	root, _ = again.parse(span{text: text})
-	again.root(root)
+	text := string(encode(d.config, ""))
+	again := readWhole(text)
 	if diff := cmp.Diff(d.config, again.config, comparer); diff != "" || len(again.problems) > 0 {
 		t.Errorf("written and read again: %v (-want +got)\n%s\n%s", again.problems, diff, text)
 	}

@@ -20,10 +20,7 @@ const overlongScanMax = 4096
 // has no counts, so pools with the same cause have the same text.
 func LeaseMaxAdvice(v storage.View, pools []*config.CompiledPool) string {
 	left := overlongScanMax
-	var changed lease.Instant // An earlier lease may have got the default of an earlier configuration.
-	if history := v.History(); len(history) > 0 {
-		changed = history[len(history)-1].At
-	}
+	changed := v.Configured() // An earlier lease may have got the default of an earlier configuration.
 	for _, p := range pools {
 		// A DHCPv6 client cannot choose its lease time.
 		if p.Range.First.Is6() || p.Effective.LeaseMax <= p.Effective.LeaseDefault {
@@ -33,7 +30,7 @@ func LeaseMaxAdvice(v storage.View, pools []*config.CompiledPool) string {
 		if allowsMore(levels) {
 			continue
 		}
-		intended := timesOfClasses(v.Config().Config, levels)
+		intended := timesOfClasses(v.Config(), p.Subnet.Link, levels)
 		for l := range v.Leases(p.Range.First) {
 			if !p.Range.Contains(l.Addr) {
 				break
@@ -63,9 +60,9 @@ func allowsMore(levels []config.Level) bool {
 	return false
 }
 
-// timesOfClasses returns the defaults and maximums that classes get. A lease does not record its classes, so
-// a lease with such a time counts as intended.
-func timesOfClasses(c *config.Config, levels []config.Level) (times []lease.Seconds) {
+// timesOfClasses returns the defaults and maximums that classes get on a link. A lease does not record its
+// classes, so a lease with such a time counts as intended.
+func timesOfClasses(c *config.Compiled, link *config.Link, levels []config.Level) (times []lease.Seconds) {
 	add := func(l *config.LeaseTimes) {
 		for _, t := range []*lease.Seconds{l.Default, l.Max} {
 			if t != nil && !slices.Contains(times, *t) {
@@ -73,8 +70,10 @@ func timesOfClasses(c *config.Config, levels []config.Level) (times []lease.Seco
 			}
 		}
 	}
-	for i := range c.Classes {
-		add(&c.Classes[i].Lease)
+	for i := range c.Config.Classes {
+		if class := &c.Config.Classes[i]; c.IsClassOn(link, class.Name) {
+			add(&class.Lease)
+		}
 	}
 	for _, level := range levels {
 		for i := range level.Settings.ByClass {

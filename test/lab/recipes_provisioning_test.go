@@ -48,6 +48,7 @@ create
 func TestProvisioning(t *testing.T) {
 	r := newBareRig(t, Options{Nodes: 4, Members: 3})
 	first := r.at(1)
+	first.types("echo 'subnets: [{prefix: 10.99.0.0/24}]' | dhcpctl config apply - --yes") // another writer
 	o := r.withSystemd(4)
 	o.types("dpkg --install port67.deb")
 	o.sees("systemctl is-enabled port67-sync.timer", `^disabled`)
@@ -78,7 +79,7 @@ systemd-run -u old-dnsmasq dnsmasq -d`)
 	r.must(r.Node(1).Kill())
 	o.writes("host.omapi", omshellHost)
 	o.types("omshell <host.omapi")
-	o.sees("dhcpctl --context dhcp config show", `(?s)service-address: 10\.67\.0\.67.*10\.67\.0\.21`)
+	o.sees("dhcpctl --context dhcp config show --part provisioning", `(?s)service-address: 10\.67\.0\.67.*10\.67\.0\.21`)
 	r.switchOn("pc", "-m 128 -boot n "+trialCard)
 	o.sees("journalctl -u old-dnsmasq", `sent /srv/tftp/boot\.ipxe to 10\.67\.0\.21`)
 
@@ -89,6 +90,7 @@ systemd-run -u old-dnsmasq dnsmasq -d`)
 	o.types("cp whole /etc/dhcp/dhcpd.conf; systemctl restart port67-sync")
 	o.followsDnsmasq(r.at(2), r.at(3))
 	o.types(o.blockOf(provisioningPage, "sync forget"))
+	o.types("dhcpctl --context dhcp subnet show 10.99.0.0/24")
 }
 
 // slowGenerator rewrites its file in place, and pauses for ten seconds before each host.
@@ -142,10 +144,10 @@ func (o operator) followsDnsmasq(healthy ...operator) {
 		killed := fmt.Sprintf("timeout -s KILL 0.%03d dhcpctl sync%s", 5+10*i, ofDnsmasq)
 		o.types(killed + " & dhcpctl sync" + ofDnsmasq + " & systemctl restart port67-sync && wait $!")
 		for _, node := range healthy {
-			node.finds(node.types("dhcpctl config show --stale"), "("+address+`)\b`)
+			node.finds(node.types("dhcpctl config show --part provisioning --stale"), "("+address+`)\b`)
 		}
 	}
-	history := o.types("dhcpctl --context dhcp config history")
+	history := o.types("dhcpctl --context dhcp config history --part provisioning")
 	if got := strings.Count(history, "sync dnsmasq"); got != 13 {
 		o.t.Errorf("got %d revisions, want 13:\n%s", got, history)
 	}

@@ -15,7 +15,8 @@ import (
 	"port67/storage/config"
 )
 
-// laterKey is a text with keys of a feature level. It continues the list of subnets of a configuration.
+// laterKey is a text with keys of a feature level. It continues the list of subnets of a configuration,
+// unless it begins with the key part.
 type laterKey struct {
 	level uint32
 	text  string
@@ -62,6 +63,8 @@ func laterKeys() []laterKey {
 		{6, "boot-all-subnets: on"},
 		{12, "option-definitions: [{name: phone-settings, code: 156, type: text}]"},
 		{12, subnet + "options: {mud-url: ftp.example.org}}"},
+		{12, "ddns: {domain: dhcp.example.org, generate: ip}"},
+		{12, "part: lab\nsubnets: [{prefix: 10.72.0.0/24}]"},
 		{11, `event-receivers: [{name: ipam, url: "https://127.0.0.1:9/hook", events: [import]}]`},
 		{6, subnet + "without-quorum: {reservations: on, lease: 10m}}"},
 		{6, "reservation-sources: [{name: cmdb, columns: [address=host_ip]}]"},
@@ -89,6 +92,9 @@ func (r *rig) fileWith(k laterKey) string {
 	text, file := rigConfig, filepath.Join(r.Dir(), "later.yaml")
 	if k.level > 3 {
 		text += upgradeIPv6
+	}
+	if strings.HasPrefix(k.text, "part:") { // A part cannot repeat the subnets of the main text.
+		text = ""
 	}
 	r.must(os.WriteFile(file, []byte(text+k.text+"\n"), 0o600))
 	return file

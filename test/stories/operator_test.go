@@ -210,7 +210,8 @@ func (w *world) apply(name string) error {
 	if i < 0 {
 		return fmt.Errorf("the story has no such file: append it after a line -- %s --", name)
 	}
-	if c, problems := configfile.Decode(name, w.files[i].Data); c == nil {
+	files := []configfile.File{{Name: name, Text: string(w.files[i].Data)}}
+	if c, problems := (configfile.Site{}).Decode(files, nil); c == nil {
 		return fmt.Errorf("%v", problems)
 	}
 	request := &adminv1.ApplyConfigRequest{Name: name, Source: string(w.files[i].Data)}

@@ -45,7 +45,7 @@ import (
 // These steps are for stories about what operators see. Their devices are behind the relay agent 10.2.0.1. If
 // their step names a machine, the agent passes the messages of these devices only to that machine:
 //
-//	apply FILE      replaces the configuration. The file follows the steps, after a line -- FILE --
+//	apply FILE      replaces the main text or a part. The file follows the steps, after -- FILE --
 //	alarms KIND…    within a minute, every running node lists exactly these warnings and critical alarms.
 //	                Names of machines among the kinds select the nodes, as in alarms n3 quorum_lost
 //	ready           within a minute, every running node is ready. Both results must then last for 15 s

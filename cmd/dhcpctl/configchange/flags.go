@@ -20,6 +20,8 @@ type Flags struct {
 	// Before, if not nil, runs between the user's consent and the change, if the node would accept the change.
 	// It gets the revision of the configuration, and returns the revision that it has left.
 	Before func(revision uint64) (uint64, error)
+	// Around, if not nil, makes the change by calling apply. dry is true if apply only checks the change.
+	Around func(apply func() (Response, error), dry bool) (Response, error)
 }
 
 // AddTo adds the flags of an edit.
@@ -52,8 +54,8 @@ type Draft interface {
 	GetRevision() uint64
 }
 
-// BasedOn returns the text of a draft to apply, and makes e expect the draft's revision.
-func (e *Flags) BasedOn(c *cobra.Command, draft Draft) string {
+// basedOn returns the text of a draft to apply, and makes e expect the draft's revision.
+func (e *Flags) basedOn(c *cobra.Command, draft Draft) string {
 	if e.Expected(c) == nil { // The text would undo a change in the meantime.
 		e.expected = draft.GetRevision()
 		c.Flag("expect-revision").Changed = true

@@ -58,8 +58,16 @@ func AddProtectFlag(c *cobra.Command, usage string) {
 // that names its base revision.
 func protects(c *cobra.Command, asked *adminv1.DiffConfigRequest) bool {
 	on, err := c.Flags().GetBool("protect")
-	_, _, said := configfile.CutHeading(asked.GetSource())
-	return on || err != nil || said && asked.GetRollbackRevision() == 0
+	return on || err != nil || namesRevision(asked)
+}
+
+// namesRevision reports whether a text of the request names its base revision.
+func namesRevision(asked *adminv1.DiffConfigRequest) bool {
+	texts := append([]*adminv1.ConfigText{{Source: asked.GetSource()}}, asked.GetTexts()...)
+	return slices.ContainsFunc(texts, func(t *adminv1.ConfigText) bool {
+		_, _, said := configfile.CutHeading(t.GetSource())
+		return said
+	})
 }
 
 // judgeOverwritten returns what a person must confirm about the overwritten changes of d, as clauses. A
@@ -93,7 +101,7 @@ func judgeOverwritten(inv *invocation.Invocation, c *cobra.Command, asked *admin
 			asked.GetName(), disabled, d.GetOverwritten()[0].GetPath())
 	}
 	remedy := "merge the changes into the file (see dhcpctl config show), or add --yes"
-	if _, _, said := configfile.CutHeading(asked.GetSource()); said && asked.GetRollbackRevision() == 0 {
+	if namesRevision(asked) {
 		remedy += "; if you apply this same file repeatedly, remove its first line, which names a revision"
 	}
 	return nil, fmt.Errorf("%s: %s, starting with %s: %s", asked.GetName(), why[0], others[0].GetPath(), remedy)

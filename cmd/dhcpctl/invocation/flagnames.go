@@ -13,6 +13,7 @@ var flagsOfFields = map[string]string{
 	"expected_revision": "expect-revision",
 	"requested":         "requested-address",
 	"duration":          "for",
+	"delete_parts":      "part",
 	"order_by":          "sort",
 
 	"options.domain-name-servers": "dns-server",
@@ -21,7 +22,7 @@ var flagsOfFields = map[string]string{
 
 // The beginnings of a field that name the object of a command.
 var (
-	ofMessage = regexp.MustCompile(`^(reservation|account)\.`)
+	ofMessage = regexp.MustCompile(`^(reservation|account|edits\[\d+\]\.subnet)\.`)
 	ofSubnet  = regexp.MustCompile(`^subnets\[\d+\]\.`)
 )
 
@@ -54,7 +55,8 @@ func withFlags(text string, violations []*errdetails.BadRequest_FieldViolation, 
 
 // isArgument reports whether commands take a field as an argument, so that its name would only confuse.
 func isArgument(field string) bool {
-	return field == "key" || field == "devices" || field == "account.name"
+	return field == "key" || field == "devices" || field == "account.name" ||
+		strings.HasSuffix(field, "].subnet.prefix")
 }
 
 // flagOf returns the flag of c that sets a field, such as --client-id for reservation.client_id[0]. The flag

@@ -64,7 +64,8 @@ func (inv *Invocation) AddGlobalFlags(f *pflag.FlagSet) {
 	f.StringVar(&inv.ContextName, "context", "",
 		"saved connection to use; see dhcpctl context (PORT67_CONTEXT)")
 	f.StringVarP(&inv.Format, "output", "o", "table",
-		"output format: table, wide (with more columns), json or yaml; csv for reservation list and lease list")
+		"output format: table, wide (with more columns), json or yaml; csv for lists of subnets, "+
+			"reservations and leases")
 	f.DurationVar(&inv.Timeout, "timeout", 0,
 		"how long to wait for an answer (default 15s, longer for some commands)")
 }
@@ -115,7 +116,7 @@ func (inv *Invocation) CheckFlags(c *cobra.Command) error {
 		return nil
 	}
 	if inv.Format == FormatCSV {
-		return cli.Usagef(c, "%s: -o csv is only for dhcpctl reservation list and dhcpctl lease list",
+		return cli.Usagef(c, "%s: -o csv is only for dhcpctl subnet list, reservation list and lease list",
 			c.CommandPath())
 	}
 	return &cli.UsageError{

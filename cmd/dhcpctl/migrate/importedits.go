@@ -116,7 +116,7 @@ func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, k *importJob,
 	if len(d.GetChanges()) == 0 || d.GetRevision() == 0 {
 		return nil
 	}
-	current, err := revisionLike(inv, c, d.GetRevision(), source)
+	current, err := revisionLike(inv, c, "", d.GetRevision(), source)
 	if err != nil {
 		return err
 	}
@@ -138,10 +138,10 @@ func addUndoneEdits(inv *invocation.Invocation, c *cobra.Command, k *importJob,
 }
 
 // revisionLike fetches a revision whose text is about as long as source.
-func revisionLike(inv *invocation.Invocation, c *cobra.Command, revision uint64, source string,
+func revisionLike(inv *invocation.Invocation, c *cobra.Command, part string, revision uint64, source string,
 ) (*adminv1.Revision, error) {
 	resp, err := inv.APIWithin(c, configchange.Timeout(source)).GetConfig(c.Context(),
-		&adminv1.GetConfigRequest{Revision: revision})
+		&adminv1.GetConfigRequest{Revision: revision, Part: part})
 	return resp.GetRevision(), err
 }
 
@@ -154,7 +154,7 @@ func hasUnlistedEdits(inv *invocation.Invocation, c *cobra.Command, current *adm
 		return false, nil
 	}
 	if revision := d.GetBaseRevision(); revision != 0 && revision != d.GetRevision() {
-		base, err := revisionLike(inv, c, revision, current.GetSource())
+		base, err := revisionLike(inv, c, "", revision, current.GetSource())
 		if err != nil || isUneditedImport(base.GetSource(), imported) { // The cluster has listed all later edits.
 			return false, err
 		}
@@ -165,7 +165,7 @@ func hasUnlistedEdits(inv *invocation.Invocation, c *cobra.Command, current *adm
 // hasImported reports whether any stored revision is from an import or from sync. The current text may not
 // show that, because tools that edit YAML drop its comments.
 func hasImported(inv *invocation.Invocation, c *cobra.Command) (bool, error) {
-	history, err := listRevisions(inv, c)
+	history, err := listRevisions(inv, c, "")
 	if err != nil {
 		return false, err
 	}

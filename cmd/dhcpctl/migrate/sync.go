@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
@@ -47,11 +48,11 @@ the first run; a new kind of statement that cannot be imported; a host that is b
 served, but can no longer be imported; hosts that share an address; the loss of a subnet,
 a range, a service address or many hosts; an edit of the cluster's configuration that the
 site file lacks; a site file that has become empty; a host with the address of a router or
-of another reservation; the loss of a host while a generated file ends inside a line. With
--o json, the field guard names the case: first_run, omission, shared_address,
-disappearance, removals, edit, empty_site, conflict or unfinished. --accept does not help
-if a file is empty, invalid, too large or still open for writing. Included files must be
-at their original paths.
+of another reservation; the loss of a host while a generated file ends inside a line;
+generated names that are turned on. With -o json, the field guard names the case:
+first_run, omission, shared_address, disappearance, removals, edit, empty_site, conflict,
+unfinished or renaming. --accept does not help if a file is empty, invalid, too large or
+still open for writing. Included files must be at their original paths.
 
 If a new host is left out for a reason that you can correct, the command applies the
 rest, and exits with 1 until you correct the host or add --accept. With -o json, such
@@ -59,8 +60,10 @@ hosts are under left_out. A host without a hardware address needs no --accept, b
 the provisioning system has yet to discover it. For dnsmasq, leave the field of the
 hardware address empty: dhcp-host=,n4,10.67.2.4.
 
+If the site file has the key part, the command writes only that part of the configuration.
+Each system then needs a part and a --state folder of its own.
+
 Each run, except a dry run, reports its result to the cluster for the alarm sync_stale.
-Reporting needs an account with the role editor that is not restricted to subnets.
 Without a quorum, the command exits with 3.
 
 docs/operations/provisioning.md has the steps for each system.`,
@@ -107,6 +110,7 @@ func syncCommands(inv *invocation.Invocation, complete func(*invocation.Invocati
 type syncJob struct {
 	*importJob
 	run         syncguard.Run
+	part        syncPart
 	folder      string
 	maxRemovals uint32
 	every       time.Duration
@@ -201,7 +205,7 @@ func (j *syncJob) refuses(r *syncResult) bool { return len(r.refusals) > 0 && !j
 
 // judgeSync compares the merged configuration with that of the cluster, and asks the guards.
 func judgeSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncResult, error) {
-	history, err := listRevisions(inv, c)
+	history, err := listRevisions(inv, c, j.part.name)
 	if err != nil {
 		return nil, err
 	}
@@ -211,7 +215,8 @@ func judgeSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob) (*syncR
 	}
 	r := &syncResult{refusals: j.run.OfFiles(), attended: base == 0 || j.run.Accept || inv.DryRun}
 	r.history = history
-	if base != 0 && j.run.Before.IsAt(history[0]) && j.run.Before.Digest == j.run.After.Digest {
+	if base != 0 && len(history) > 0 && j.run.Before.IsAt(history[0]) &&
+		j.run.Before.Digest == j.run.After.Digest {
 		r.revision = history[0].GetRevision() // A timer comes here most of the time, so no node parses the text.
 	} else if err := compareSync(inv, c, j, base, r); err != nil {
 		return nil, err
@@ -226,9 +231,11 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *sync
 		return nil
 	}
 	if r.differs {
+		source, texts := j.texts()
 		resp, err := inv.APIWithin(c, configchange.Timeout(j.source)).ApplyConfig(c.Context(),
 			&adminv1.ApplyConfigRequest{
-				Source:           j.source,
+				Source:           source,
+				Texts:            texts,
 				Name:             j.name(),
 				Comment:          j.revisionComment(),
 				ExpectedRevision: &r.preview.Revision,
@@ -241,6 +248,11 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *sync
 		r.revision = resp.GetRevision()
 		r.applied = !inv.DryRun
 	}
+	if r.applied && j.part.remainder != "" { // No further run will report for the main text.
+		if _, err := inv.API(c).ForgetSync(c.Context(), &adminv1.ForgetSyncRequest{}); err != nil {
+			fmt.Fprintf(inv.Err, "warning: %s: run dhcpctl sync forget\n", status.Convert(err).Message())
+		}
+	}
 	if inv.DryRun {
 		return nil
 	}
@@ -252,7 +264,7 @@ func applySync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *sync
 func baseOfSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, history []*adminv1.Revision,
 ) (uint64, error) {
 	base := j.run.Before.Base(history, j.revisionComment())
-	if base != 0 || j.run.Before.Revision == 0 {
+	if base != 0 || j.run.Before.Revision == 0 || len(history) == 0 {
 		return base, nil
 	}
 	d, err := configchange.Diff(inv, c,
@@ -260,23 +272,31 @@ func baseOfSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, histor
 	if err != nil || d.GetBaseRevision() == 0 {
 		return 0, err
 	}
-	last, err := revisionLike(inv, c, d.GetBaseRevision(), j.source)
+	last, err := revisionLike(inv, c, j.part.name, d.GetBaseRevision(), j.source)
 	if err != nil {
 		return 0, err
 	}
 	return j.run.Before.Base([]*adminv1.Revision{last}, j.revisionComment()), nil
 }
 
-// listRevisions returns the stored revisions, newest first.
-func listRevisions(inv *invocation.Invocation, c *cobra.Command) ([]*adminv1.Revision, error) {
-	resp, err := inv.API(c).ListRevisions(c.Context(), &adminv1.ListRevisionsRequest{})
+// listRevisions returns the stored revisions of a part, newest first. A new part has none.
+func listRevisions(inv *invocation.Invocation, c *cobra.Command, part string) ([]*adminv1.Revision, error) {
+	resp, err := inv.API(c).ListRevisions(c.Context(), &adminv1.ListRevisionsRequest{Part: part})
+	if status.Code(err) == codes.NotFound {
+		return nil, nil
+	}
+	if len(resp.GetRevisions()) > 0 {
+		err = configchange.CheckPart(part, resp.GetRevisions()[0])
+	}
 	return resp.GetRevisions(), err
 }
 
 // compareSync adds the differences from the cluster's configuration to r, with the refusals that they cause.
 func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base uint64, r *syncResult) error {
+	source, texts := j.texts()
 	d, err := configchange.Diff(inv, c, &adminv1.DiffConfigRequest{
-		Source:           j.source,
+		Source:           source,
+		Texts:            texts,
 		Name:             j.name(),
 		ExpectedRevision: &base,
 		Rehearse:         r.attended,
@@ -296,7 +316,7 @@ func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base 
 	}
 	var losses []syncguard.Refusal
 	if r.takesAway() {
-		now, err := configAt(inv, c, d.GetRevision())
+		now, err := j.contentAt(inv, c, d.GetRevision())
 		if err != nil {
 			return err
 		}
@@ -314,40 +334,27 @@ func compareSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, base 
 // from a revision: because of an order that matters, or because changed files may take a block over.
 func differsOtherwise(inv *invocation.Invocation, c *cobra.Command, j *syncJob, revision uint64,
 ) (bool, error) {
-	now, err := configAt(inv, c, revision)
+	now, err := j.contentAt(inv, c, revision)
 	if err != nil {
 		return false, err
 	}
 	// The text is decoded too, because decoding sorts some lists.
-	next, problems := configfile.Decode(j.name(), []byte(j.source))
-	if len(problems) > 0 {
-		return false, errors.New(problems[0].String())
+	next, err := j.contentOf(j.part.name, j.source)
+	if err != nil {
+		return false, err
 	}
-	if j.run.Before.Digest != j.run.After.Digest && len(blocklist.All(next)) > 0 {
+	if j.run.Before.Digest != j.run.After.Digest && j.part.name == "" && len(blocklist.All(next)) > 0 {
 		return true, nil
 	}
 	same, err := syncguard.SameOrder(now, next)
 	return !same, err
 }
 
-// configAt returns a stored configuration.
-func configAt(inv *invocation.Invocation, c *cobra.Command, revision uint64) (*config.Config, error) {
-	stored, err := configchange.Revision(inv, c, revision)
-	if err != nil {
-		return nil, err
-	}
-	now, problems := configfile.Decode(fmt.Sprint("revision ", revision), []byte(stored.GetSource()))
-	if len(problems) > 0 {
-		return nil, fmt.Errorf("%s: use the dhcpctl of the nodes' release", problems[0])
-	}
-	return now, nil
-}
-
 // finishSync saves the state, and waits for the nodes.
 func finishSync(inv *invocation.Invocation, c *cobra.Command, j *syncJob, r *syncResult) (err error) {
 	history := r.history
 	if r.applied { // This read also waits until the answering node has applied the revision.
-		history, err = listRevisions(inv, c)
+		history, err = listRevisions(inv, c, j.part.name)
 	}
 	j.run.After.Revision = r.revision
 	for _, h := range history {

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/cmd/dhcpctl/configchange"
 	"port67/cmd/dhcpctl/invocation"
 	"port67/cmd/internal/cli"
 	"port67/internal/humanize"
@@ -43,7 +45,8 @@ func runAndSend(inv *invocation.Invocation, c *cobra.Command, j *syncJob) error 
 		err = runSync(inv, c, j)
 	}
 	code, message := explainRun(inv, err)
-	if code == invocation.ExitDone || code == invocation.ExitRefused {
+	if (code == invocation.ExitDone || code == invocation.ExitRefused) && !errors.Is(err, errOtherPart) &&
+		!errors.Is(err, configchange.ErrNoParts) {
 		sendResult(inv, c, j.resultOf(err, message), err)
 	}
 	if err != nil {
@@ -65,7 +68,10 @@ func explainRun(inv *invocation.Invocation, err error) (code int, message string
 // resultOf returns the report about a run that has ended with err, for which it has printed a message.
 func (j *syncJob) resultOf(err error, message string) *adminv1.ReportSyncRequest {
 	host, _ := os.Hostname()
-	req := &adminv1.ReportSyncRequest{Host: cmp.Or(host, "the provisioning host")}
+	req := &adminv1.ReportSyncRequest{Host: cmp.Or(host, "the provisioning host"), Part: j.part.name}
+	if j.run.Before != nil { // The site file may have been unreadable.
+		req.Part = cmp.Or(j.run.Before.Part, req.GetPart())
+	}
 	if j.every > 0 {
 		req.Every = durationpb.New(j.every)
 	}
@@ -99,7 +105,8 @@ func sendResult(inv *invocation.Invocation, c *cobra.Command, req *adminv1.Repor
 }
 
 func syncForget(inv *invocation.Invocation) *cobra.Command {
-	return inv.Changes(&cobra.Command{
+	var part string
+	c := &cobra.Command{
 		Use:   "forget",
 		Short: "End the alarm about a sync that you no longer use",
 		Long: `Make the cluster forget the result and the interval of the last run, which ends the alarm
@@ -108,11 +115,20 @@ reports again.`,
 		Example: "  dhcpctl sync forget",
 		Args:    cli.Exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := inv.API(c).ForgetSync(c.Context(), &adminv1.ForgetSyncRequest{ValidateOnly: inv.DryRun})
+			if _, err := listRevisions(inv, c, part); err != nil { // An older node would forget the main text's runs.
+				return err
+			}
+			resp, err := inv.API(c).ForgetSync(c.Context(),
+				&adminv1.ForgetSyncRequest{ValidateOnly: inv.DryRun, Part: part})
 			if err != nil {
 				return err
 			}
+			if part != "" {
+				return inv.Report(resp, "the cluster expects no more runs of dhcpctl sync for part %s", part)
+			}
 			return inv.Report(resp, "the cluster expects no more runs of dhcpctl sync")
 		},
-	})
+	}
+	c.Flags().StringVar(&part, "part", "", "forget the runs for this part (default: those for the main text)")
+	return inv.Changes(c)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -109,9 +108,17 @@ func (j *syncJob) readFiles(inv *invocation.Invocation, c *cobra.Command) error 
 	if err != nil {
 		return withRemedy(err, "give --site a file that this user can read, which may be empty")
 	}
-	j.site = importer.Site{InPlace: true, Subnets: configfile.Prefixes(site)}
-	if err := j.convert(); err != nil {
-		return withRemedy(err, "let the provisioning system write the file, or correct its name or its permissions")
+	part, prefixes, readable := configfile.Peek(site)
+	if !readable { // addSite reports the cause.
+		part = j.run.Before.Part
+	}
+	j.part = syncPart{name: part}
+	j.site = importer.Site{InPlace: true, Subnets: prefixes}
+	if err := j.checkFolder(); err != nil {
+		return err
+	}
+	if err := j.convert(inv, c); err != nil {
+		return err
 	}
 	if err := j.fitLevel(inv, c, importer.Changed); err != nil {
 		return err
@@ -128,24 +135,32 @@ func withRemedy(err error, remedy string) error {
 }
 
 // convert converts the generated files, and records what they lose.
-func (j *syncJob) convert() error {
+func (j *syncJob) convert(inv *invocation.Invocation, c *cobra.Command) error {
 	j.refusesEmpty = true
 	var failures syncguard.Failures
 	j.host = failures.Watch(j.thisHost())
 	if err := j.convertConfig(); err != nil {
-		return err
+		return withRemedy(err, "let the provisioning system write the file, or correct its name or its permissions")
 	}
 	if failures.Resolver != nil {
 		return fmt.Errorf("%s: %w", j.config, failures.Resolver)
 	}
-	j.run.Begin(&j.report, j.made, failures.Names)
+	converted := j.made
+	if j.part.name != "" && j.nothing == nil {
+		if err := j.makePart(inv, c); err != nil {
+			return err
+		}
+	}
+	j.run.Begin(&j.report, converted, failures.Names)
+	j.run.After.Part = j.part.name
 	return j.nothing
 }
 
 // addSite adds the settings of the site file to the converted configuration, and renders the result.
 func (j *syncJob) addSite(inv *invocation.Invocation, site []byte) error {
 	// Only a node can judge joined names, because it accepts those that are in force.
-	merged, problems := configfile.DecodeOver(j.made, j.run.Site, site, j.tests.Check,
+	around := configfile.Site{Config: j.part.around}
+	merged, problems := around.DecodeOver(j.made, j.run.Site, site, j.tests.Check,
 		(*config.Config).Contradictions)
 	if len(problems) > 0 {
 		for _, p := range problems[1:] {
@@ -161,12 +176,11 @@ func (j *syncJob) addSite(inv *invocation.Invocation, site []byte) error {
 			j.run.After.SiteHasKeys = true
 		}
 	}
-	source, err := configfile.Encode(merged)
+	source, err := configfile.EncodePart(merged, j.part.name)
 	if err != nil {
 		return err
 	}
-	j.source = fmt.Sprintf("%s%s from %q and %q. Edit those files instead of this text.\n%s", syncedBegins,
-		j.command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
+	j.source = j.heading() + " Edit those files instead of this text.\n" + j.report.Annotate(string(source))
 	digest := sha256.Sum256([]byte(j.source))
 	j.run.After.Digest = hex.EncodeToString(digest[:])
 	j.run.After.ValidTests = j.tests.Bytes()

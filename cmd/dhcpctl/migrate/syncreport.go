@@ -106,6 +106,9 @@ func syncForPeople(inv *invocation.Invocation, j *syncJob, r *syncResult, wide b
 		return "not served: " + host.String()
 	}))
 	result := &adminv1.ApplyConfigResponse{Revision: r.revision, Unchanged: !r.differs}
+	if j.part.name != "" {
+		return configchange.Report(inv, result, "part "+j.part.name+" is active")
+	}
 	return configchange.Report(inv, result, j.name()+" is active")
 }
 

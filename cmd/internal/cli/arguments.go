@@ -68,6 +68,11 @@ func Between(least int, names ...string) cobra.PositionalArgs {
 	}
 }
 
+// AtLeastOne requires one or more arguments of a kind.
+func AtLeastOne(name string) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error { return Exactly(name)(c, args[:min(len(args), 1)]) }
+}
+
 // CheckNew returns an error if one of the files that a command would create exists. It skips empty names.
 func CheckNew(names ...string) error {
 	for _, name := range names {

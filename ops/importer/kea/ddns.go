@@ -211,6 +211,24 @@ func (t *translator) unaskedNames(subnet *node, s *settings) {
 	}
 }
 
+// generatedNames translates whether a subnet with a domain names the clients that send no name.
+func (t *translator) generatedNames(subnet *node, s *settings, domain string) {
+	mode := inherited(subnet, "ddns-replace-client-name")
+	if domain == "" || mode == nil || mode.text != "when-not-present" {
+		return
+	}
+	prefix := "myhost" // Kea's default
+	at := inherited(subnet, "ddns-generated-prefix")
+	if at != nil {
+		prefix = strings.ToLower(at.text)
+	}
+	if config.CheckNamePrefix(prefix) != "" || prefix == "" {
+		return
+	}
+	s.DDNS.Generate = &prefix
+	t.taken(mode, at)
+}
+
 // turnsOff reports whether n is a switch for DNS updates that is off, but on at the level around it.
 func (t *translator) turnsOff(key string, n *node) bool {
 	if key != "ddns-send-updates" && key != "ddns-use-conflict-resolution" || len(t.draft.zones) == 0 {
@@ -316,10 +334,10 @@ var updateWords = map[string]keywordResult{
 	),
 	"ddns-override-client-update": needless("the leader writes the names of these clients too"),
 	"ddns-replace-client-name": altered(
-		"clients that send no host name get no name in the DNS",
-		"reserve a host name for clients that need one",
+		"no name that a client sends is replaced, and names are generated only for when-not-present",
+		"set ddns.generate for clients without a name, and reserve the names of the others",
 	),
-	"ddns-generated-prefix":         needless("names are never generated"),
+	"ddns-generated-prefix":         needless("no names are generated here"),
 	"ddns-update-on-renew":          needless("each name is rewritten once a day"),
 	"ddns-qualifying-suffix":        left("this can only be set for a whole subnet", "set ddns in the subnet"),
 	"ddns-send-updates":             left("this can only be set for a whole subnet", "set ddns in the subnet"),

@@ -87,6 +87,7 @@ func (t *translator) subnet(n *node, in *network, above level) {
 	l := t.settingsOf(n, &s.settings, above)
 	t.pingCheckIn(n, &s.settings)
 	t.unaskedNames(n, &s.settings)
+	t.generatedNames(n, &s.settings, l.domain)
 	if l.global != above.global {
 		s.global = &l.global
 	}

@@ -38,6 +38,7 @@ const (
 	Edit          Guard = "edit"
 	Conflict      Guard = "conflict"
 	Unfinished    Guard = "unfinished"
+	Renaming      Guard = "renaming"
 	// LeftOut fails a run, but holds back no change.
 	LeftOut Guard = "left_out"
 )
@@ -156,6 +157,14 @@ func (r *Run) OfDiff(d *adminv1.DiffConfigResponse, base uint64) (out []Refusal)
 	if slices.ContainsFunc(d.GetChanges(), removesSharedSetting) {
 		out = append(out, r.refusals(r.mayCostSetting)...)
 	}
+	if base != 0 && slices.ContainsFunc(d.GetChanges(), turnsOnGeneratedNames) {
+		out = append(out, Refusal{
+			Guard:  Renaming,
+			File:   r.Files,
+			Text:   "ddns.generate would be turned on, which can rename running machines",
+			Remedy: "read the preview of --dry-run, and repeat the command with --accept",
+		})
+	}
 	for _, o := range d.GetOverwritten() {
 		if o.GetOutsideFile() {
 			out = append(out, r.conflict(o.GetPath()+": "+o.GetText()))
@@ -197,6 +206,10 @@ func ofHostOrClass(path string) bool {
 
 func removesSharedSetting(c *adminv1.Change) bool {
 	return c.GetKind() == string(config.Removed) && !ofHostOrClass(c.GetPath())
+}
+
+func turnsOnGeneratedNames(c *adminv1.Change) bool {
+	return c.GetKind() == string(config.Added) && strings.HasSuffix(c.GetPath(), "ddns.generate")
 }
 
 func (r *Run) conflict(text string) Refusal {

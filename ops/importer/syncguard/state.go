@@ -34,6 +34,8 @@ type State struct {
 	Revision uint64 `json:"revision"`
 	Written  int64  `json:"written"`
 	Digest   string `json:"digest"`
+	// Part is the part of the configuration that the runs write. It is empty for the main text.
+	Part string `json:"part,omitempty"`
 
 	Accepted    map[string]int `json:"accepted"` // the number of losses of each accepted kind
 	Lost        int            `json:"lost"`     // the number of hosts that were left out

@@ -794,7 +794,10 @@ type Account struct {
 	// has_password is true if the account has a password. Read-only.
 	HasPassword bool `protobuf:"varint,5,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
 	// revision counts the changes to the account. Read-only.
-	Revision      uint64 `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision uint64 `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
+	// parts lists the parts of the configuration that an editor with subnets may write. All subnets of these
+	// parts must lie in those prefixes.
+	Parts         []string `protobuf:"bytes,7,rep,name=parts,proto3" json:"parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -869,6 +872,13 @@ func (x *Account) GetRevision() uint64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *Account) GetParts() []string {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
 }
 
 type LoginRequest struct {
@@ -1224,6 +1234,7 @@ type WhoAmIResponse struct {
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role    Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
 	Subnets []string               `protobuf:"bytes,3,rep,name=subnets,proto3" json:"subnets,omitempty"`
+	Parts   []string               `protobuf:"bytes,7,rep,name=parts,proto3" json:"parts,omitempty"`
 	// auth_method is the caller's authentication method: socket, certificate, login, token, or view for a
 	// read-only link.
 	AuthMethod string `protobuf:"bytes,6,opt,name=auth_method,json=authMethod,proto3" json:"auth_method,omitempty"`
@@ -1281,6 +1292,13 @@ func (x *WhoAmIResponse) GetRole() Role {
 func (x *WhoAmIResponse) GetSubnets() []string {
 	if x != nil {
 		return x.Subnets
+	}
+	return nil
+}
+
+func (x *WhoAmIResponse) GetParts() []string {
+	if x != nil {
+		return x.Parts
 	}
 	return nil
 }
@@ -1513,7 +1531,7 @@ type UpdateAccountRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// account contains the name of the account, which cannot be changed, and the new values.
 	Account *Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// update_mask lists the fields to change: role, subnets or disabled.
+	// update_mask lists the fields to change: role, subnets, parts or disabled.
 	UpdateMask   *fieldmaskpb.FieldMask `protobuf:"bytes,2,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	ValidateOnly bool                   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// expected_revision, if set, must be the current revision of the account. Otherwise the call returns
@@ -2399,14 +2417,15 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\x12ExportAuditRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\"K\n" +
 	"\x13ExportAuditResponse\x124\n" +
-	"\x06record\x18\x01 \x01(\v2\x1c.port67.admin.v1.AuditRecordR\x06record\"\xbd\x01\n" +
+	"\x06record\x18\x01 \x01(\v2\x1c.port67.admin.v1.AuditRecordR\x06record\"\xd3\x01\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.port67.admin.v1.RoleR\x04role\x12\x18\n" +
 	"\asubnets\x18\x03 \x03(\tR\asubnets\x12\x1a\n" +
 	"\bdisabled\x18\x04 \x01(\bR\bdisabled\x12!\n" +
 	"\fhas_password\x18\x05 \x01(\bR\vhasPassword\x12\x1a\n" +
-	"\brevision\x18\x06 \x01(\x04R\brevision\"R\n" +
+	"\brevision\x18\x06 \x01(\x04R\brevision\x12\x14\n" +
+	"\x05parts\x18\a \x03(\tR\x05parts\"R\n" +
 	"\fLoginRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x12\n" +
@@ -2426,11 +2445,12 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\aaccount\x18\x03 \x01(\v2\x18.port67.admin.v1.AccountR\aaccount\"\x0f\n" +
 	"\rLogoutRequest\"\x10\n" +
 	"\x0eLogoutResponse\"\x0f\n" +
-	"\rWhoAmIRequest\"\xd2\x01\n" +
+	"\rWhoAmIRequest\"\xe8\x01\n" +
 	"\x0eWhoAmIResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.port67.admin.v1.RoleR\x04role\x12\x18\n" +
-	"\asubnets\x18\x03 \x03(\tR\asubnets\x12\x1f\n" +
+	"\asubnets\x18\x03 \x03(\tR\asubnets\x12\x14\n" +
+	"\x05parts\x18\a \x03(\tR\x05parts\x12\x1f\n" +
 	"\vauth_method\x18\x06 \x01(\tR\n" +
 	"authMethod\x12;\n" +
 	"\vexpire_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +

@@ -37,7 +37,9 @@ type Revision struct {
 	// preceding revision is no longer stored.
 	Changes []string `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`
 	// change_count is the total number of changes.
-	ChangeCount   uint32 `protobuf:"varint,7,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
+	ChangeCount uint32 `protobuf:"varint,7,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
+	// part is the part to which the text belongs. It is empty for the main text.
+	Part          string `protobuf:"bytes,8,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -121,6 +123,298 @@ func (x *Revision) GetChangeCount() uint32 {
 	return 0
 }
 
+func (x *Revision) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
+// ConfigPart is the main text, or a named part of the configuration.
+type ConfigPart struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// name is main for the main text.
+	Name        string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	SubnetCount uint32 `protobuf:"varint,2,opt,name=subnet_count,json=subnetCount,proto3" json:"subnet_count,omitempty"`
+	// revision is the last revision of the part.
+	Revision      *Revision `protobuf:"bytes,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfigPart) Reset() {
+	*x = ConfigPart{}
+	mi := &file_admin_v1_config_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfigPart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfigPart) ProtoMessage() {}
+
+func (x *ConfigPart) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfigPart.ProtoReflect.Descriptor instead.
+func (*ConfigPart) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ConfigPart) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ConfigPart) GetSubnetCount() uint32 {
+	if x != nil {
+		return x.SubnetCount
+	}
+	return 0
+}
+
+func (x *ConfigPart) GetRevision() *Revision {
+	if x != nil {
+		return x.Revision
+	}
+	return nil
+}
+
+// ConfigText is the text of a configuration file. name is the file name to use in error messages.
+type ConfigText struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfigText) Reset() {
+	*x = ConfigText{}
+	mi := &file_admin_v1_config_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfigText) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfigText) ProtoMessage() {}
+
+func (x *ConfigText) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfigText.ProtoReflect.Descriptor instead.
+func (*ConfigText) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ConfigText) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ConfigText) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// ConfigEdit is a change that the node makes in the current text, in whichever part it belongs to. So edits
+// of different subnets never conflict.
+type ConfigEdit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Kind:
+	//
+	//	*ConfigEdit_Subnet
+	//	*ConfigEdit_Pool
+	//	*ConfigEdit_Block
+	Kind          isConfigEdit_Kind `protobuf_oneof:"kind"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfigEdit) Reset() {
+	*x = ConfigEdit{}
+	mi := &file_admin_v1_config_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfigEdit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfigEdit) ProtoMessage() {}
+
+func (x *ConfigEdit) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfigEdit.ProtoReflect.Descriptor instead.
+func (*ConfigEdit) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ConfigEdit) GetKind() isConfigEdit_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return nil
+}
+
+func (x *ConfigEdit) GetSubnet() *DraftSubnetRequest {
+	if x != nil {
+		if x, ok := x.Kind.(*ConfigEdit_Subnet); ok {
+			return x.Subnet
+		}
+	}
+	return nil
+}
+
+func (x *ConfigEdit) GetPool() *DraftPoolRequest {
+	if x != nil {
+		if x, ok := x.Kind.(*ConfigEdit_Pool); ok {
+			return x.Pool
+		}
+	}
+	return nil
+}
+
+func (x *ConfigEdit) GetBlock() *BlockEdit {
+	if x != nil {
+		if x, ok := x.Kind.(*ConfigEdit_Block); ok {
+			return x.Block
+		}
+	}
+	return nil
+}
+
+type isConfigEdit_Kind interface {
+	isConfigEdit_Kind()
+}
+
+type ConfigEdit_Subnet struct {
+	Subnet *DraftSubnetRequest `protobuf:"bytes,1,opt,name=subnet,proto3,oneof"`
+}
+
+type ConfigEdit_Pool struct {
+	Pool *DraftPoolRequest `protobuf:"bytes,2,opt,name=pool,proto3,oneof"`
+}
+
+type ConfigEdit_Block struct {
+	Block *BlockEdit `protobuf:"bytes,3,opt,name=block,proto3,oneof"`
+}
+
+func (*ConfigEdit_Subnet) isConfigEdit_Kind() {}
+
+func (*ConfigEdit_Pool) isConfigEdit_Kind() {}
+
+func (*ConfigEdit_Block) isConfigEdit_Kind() {}
+
+// BlockEdit blocks or unblocks devices. Its fields have the same meaning as in DraftDeviceBlockRequest.
+type BlockEdit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Device        string                 `protobuf:"bytes,1,opt,name=device,proto3" json:"device,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Unblock       bool                   `protobuf:"varint,3,opt,name=unblock,proto3" json:"unblock,omitempty"`
+	Table         []byte                 `protobuf:"bytes,4,opt,name=table,proto3" json:"table,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlockEdit) Reset() {
+	*x = BlockEdit{}
+	mi := &file_admin_v1_config_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlockEdit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlockEdit) ProtoMessage() {}
+
+func (x *BlockEdit) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlockEdit.ProtoReflect.Descriptor instead.
+func (*BlockEdit) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *BlockEdit) GetDevice() string {
+	if x != nil {
+		return x.Device
+	}
+	return ""
+}
+
+func (x *BlockEdit) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *BlockEdit) GetUnblock() bool {
+	if x != nil {
+		return x.Unblock
+	}
+	return false
+}
+
+func (x *BlockEdit) GetTable() []byte {
+	if x != nil {
+		return x.Table
+	}
+	return nil
+}
+
 // Change is one difference between two configurations.
 type Change struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -136,7 +430,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_admin_v1_config_proto_msgTypes[1]
+	mi := &file_admin_v1_config_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -148,7 +442,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[1]
+	mi := &file_admin_v1_config_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -161,7 +455,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{1}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Change) GetKind() string {
@@ -210,7 +504,7 @@ type Overwritten struct {
 
 func (x *Overwritten) Reset() {
 	*x = Overwritten{}
-	mi := &file_admin_v1_config_proto_msgTypes[2]
+	mi := &file_admin_v1_config_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -222,7 +516,7 @@ func (x *Overwritten) String() string {
 func (*Overwritten) ProtoMessage() {}
 
 func (x *Overwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[2]
+	mi := &file_admin_v1_config_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -235,7 +529,7 @@ func (x *Overwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Overwritten.ProtoReflect.Descriptor instead.
 func (*Overwritten) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{2}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Overwritten) GetKind() string {
@@ -299,7 +593,7 @@ type StrandedLease struct {
 
 func (x *StrandedLease) Reset() {
 	*x = StrandedLease{}
-	mi := &file_admin_v1_config_proto_msgTypes[3]
+	mi := &file_admin_v1_config_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -311,7 +605,7 @@ func (x *StrandedLease) String() string {
 func (*StrandedLease) ProtoMessage() {}
 
 func (x *StrandedLease) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[3]
+	mi := &file_admin_v1_config_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -324,7 +618,7 @@ func (x *StrandedLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StrandedLease.ProtoReflect.Descriptor instead.
 func (*StrandedLease) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StrandedLease) GetLease() *Lease {
@@ -372,7 +666,7 @@ type Rehearsal struct {
 
 func (x *Rehearsal) Reset() {
 	*x = Rehearsal{}
-	mi := &file_admin_v1_config_proto_msgTypes[4]
+	mi := &file_admin_v1_config_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -384,7 +678,7 @@ func (x *Rehearsal) String() string {
 func (*Rehearsal) ProtoMessage() {}
 
 func (x *Rehearsal) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[4]
+	mi := &file_admin_v1_config_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -397,7 +691,7 @@ func (x *Rehearsal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rehearsal.ProtoReflect.Descriptor instead.
 func (*Rehearsal) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Rehearsal) GetSummary() string {
@@ -501,7 +795,7 @@ type AffectedClients struct {
 
 func (x *AffectedClients) Reset() {
 	*x = AffectedClients{}
-	mi := &file_admin_v1_config_proto_msgTypes[5]
+	mi := &file_admin_v1_config_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +807,7 @@ func (x *AffectedClients) String() string {
 func (*AffectedClients) ProtoMessage() {}
 
 func (x *AffectedClients) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[5]
+	mi := &file_admin_v1_config_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +820,7 @@ func (x *AffectedClients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AffectedClients.ProtoReflect.Descriptor instead.
 func (*AffectedClients) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AffectedClients) GetTitle() string {
@@ -628,7 +922,7 @@ type UnplayedClients struct {
 
 func (x *UnplayedClients) Reset() {
 	*x = UnplayedClients{}
-	mi := &file_admin_v1_config_proto_msgTypes[6]
+	mi := &file_admin_v1_config_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -640,7 +934,7 @@ func (x *UnplayedClients) String() string {
 func (*UnplayedClients) ProtoMessage() {}
 
 func (x *UnplayedClients) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[6]
+	mi := &file_admin_v1_config_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -653,7 +947,7 @@ func (x *UnplayedClients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnplayedClients.ProtoReflect.Descriptor instead.
 func (*UnplayedClients) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UnplayedClients) GetReason() string {
@@ -680,15 +974,19 @@ func (x *UnplayedClients) GetText() string {
 type GetConfigRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// revision is the revision to return. 0 means the current revision.
-	Revision      uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Stale         bool   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
+	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Stale    bool   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
+	// part is the name of a part. Default: the main text.
+	Part string `protobuf:"bytes,3,opt,name=part,proto3" json:"part,omitempty"`
+	// all_parts also returns the texts of the named parts, as they were at that revision.
+	AllParts      bool `protobuf:"varint,4,opt,name=all_parts,json=allParts,proto3" json:"all_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetConfigRequest) Reset() {
 	*x = GetConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[7]
+	mi := &file_admin_v1_config_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +998,7 @@ func (x *GetConfigRequest) String() string {
 func (*GetConfigRequest) ProtoMessage() {}
 
 func (x *GetConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[7]
+	mi := &file_admin_v1_config_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +1011,7 @@ func (x *GetConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetConfigRequest.ProtoReflect.Descriptor instead.
 func (*GetConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetConfigRequest) GetRevision() uint64 {
@@ -730,16 +1028,33 @@ func (x *GetConfigRequest) GetStale() bool {
 	return false
 }
 
+func (x *GetConfigRequest) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
+func (x *GetConfigRequest) GetAllParts() bool {
+	if x != nil {
+		return x.AllParts
+	}
+	return false
+}
+
 type GetConfigResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      *Revision              `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Revision *Revision              `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// parts lists the named parts other than that of the field revision. Only with all_parts do they have
+	// texts.
+	Parts         []*Revision `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetConfigResponse) Reset() {
 	*x = GetConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[8]
+	mi := &file_admin_v1_config_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -751,7 +1066,7 @@ func (x *GetConfigResponse) String() string {
 func (*GetConfigResponse) ProtoMessage() {}
 
 func (x *GetConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[8]
+	mi := &file_admin_v1_config_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -764,12 +1079,108 @@ func (x *GetConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetConfigResponse.ProtoReflect.Descriptor instead.
 func (*GetConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetConfigResponse) GetRevision() *Revision {
 	if x != nil {
 		return x.Revision
+	}
+	return nil
+}
+
+func (x *GetConfigResponse) GetParts() []*Revision {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+type ListConfigPartsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stale         bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListConfigPartsRequest) Reset() {
+	*x = ListConfigPartsRequest{}
+	mi := &file_admin_v1_config_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListConfigPartsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListConfigPartsRequest) ProtoMessage() {}
+
+func (x *ListConfigPartsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListConfigPartsRequest.ProtoReflect.Descriptor instead.
+func (*ListConfigPartsRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ListConfigPartsRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+type ListConfigPartsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// parts begins with the main text, and continues in the order of the names.
+	Parts         []*ConfigPart `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListConfigPartsResponse) Reset() {
+	*x = ListConfigPartsResponse{}
+	mi := &file_admin_v1_config_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListConfigPartsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListConfigPartsResponse) ProtoMessage() {}
+
+func (x *ListConfigPartsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListConfigPartsResponse.ProtoReflect.Descriptor instead.
+func (*ListConfigPartsResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ListConfigPartsResponse) GetParts() []*ConfigPart {
+	if x != nil {
+		return x.Parts
 	}
 	return nil
 }
@@ -782,14 +1193,18 @@ type ListRevisionsRequest struct {
 	Stale     bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
 	// changes, if true, makes the response list what each revision has changed. Computing these lists takes a
 	// moment if the configuration is large.
-	Changes       bool `protobuf:"varint,4,opt,name=changes,proto3" json:"changes,omitempty"`
+	Changes bool `protobuf:"varint,4,opt,name=changes,proto3" json:"changes,omitempty"`
+	// part is the name of a part, which may have been deleted recently. Default: the main text.
+	Part string `protobuf:"bytes,5,opt,name=part,proto3" json:"part,omitempty"`
+	// all_parts lists the revisions of all parts. A revision that has changed several parts is listed for each.
+	AllParts      bool `protobuf:"varint,6,opt,name=all_parts,json=allParts,proto3" json:"all_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRevisionsRequest) Reset() {
 	*x = ListRevisionsRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[9]
+	mi := &file_admin_v1_config_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +1216,7 @@ func (x *ListRevisionsRequest) String() string {
 func (*ListRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[9]
+	mi := &file_admin_v1_config_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +1229,7 @@ func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListRevisionsRequest) GetPageSize() int32 {
@@ -845,6 +1260,20 @@ func (x *ListRevisionsRequest) GetChanges() bool {
 	return false
 }
 
+func (x *ListRevisionsRequest) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
+func (x *ListRevisionsRequest) GetAllParts() bool {
+	if x != nil {
+		return x.AllParts
+	}
+	return false
+}
+
 type ListRevisionsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revisions     []*Revision            `protobuf:"bytes,1,rep,name=revisions,proto3" json:"revisions,omitempty"`
@@ -855,7 +1284,7 @@ type ListRevisionsResponse struct {
 
 func (x *ListRevisionsResponse) Reset() {
 	*x = ListRevisionsResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[10]
+	mi := &file_admin_v1_config_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +1296,7 @@ func (x *ListRevisionsResponse) String() string {
 func (*ListRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[10]
+	mi := &file_admin_v1_config_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +1309,7 @@ func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListRevisionsResponse) GetRevisions() []*Revision {
@@ -915,14 +1344,20 @@ type DiffConfigRequest struct {
 	// lacks the stranded leases, the rehearsal, and the warnings that depend on the messages of clients.
 	ChangesOnly bool `protobuf:"varint,7,opt,name=changes_only,json=changesOnly,proto3" json:"changes_only,omitempty"`
 	// interactive has the same meaning as in ApplyConfigRequest.
-	Interactive   bool `protobuf:"varint,8,opt,name=interactive,proto3" json:"interactive,omitempty"`
+	Interactive bool `protobuf:"varint,8,opt,name=interactive,proto3" json:"interactive,omitempty"`
+	// texts, edits and delete_parts have the same meaning as in ApplyConfigRequest.
+	Texts       []*ConfigText `protobuf:"bytes,9,rep,name=texts,proto3" json:"texts,omitempty"`
+	Edits       []*ConfigEdit `protobuf:"bytes,10,rep,name=edits,proto3" json:"edits,omitempty"`
+	DeleteParts []string      `protobuf:"bytes,11,rep,name=delete_parts,json=deleteParts,proto3" json:"delete_parts,omitempty"`
+	// rollback_part has the same meaning as the field part of RollbackConfigRequest.
+	RollbackPart  string `protobuf:"bytes,12,opt,name=rollback_part,json=rollbackPart,proto3" json:"rollback_part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiffConfigRequest) Reset() {
 	*x = DiffConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[11]
+	mi := &file_admin_v1_config_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -934,7 +1369,7 @@ func (x *DiffConfigRequest) String() string {
 func (*DiffConfigRequest) ProtoMessage() {}
 
 func (x *DiffConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[11]
+	mi := &file_admin_v1_config_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -947,7 +1382,7 @@ func (x *DiffConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffConfigRequest.ProtoReflect.Descriptor instead.
 func (*DiffConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DiffConfigRequest) GetSource() string {
@@ -1006,6 +1441,34 @@ func (x *DiffConfigRequest) GetInteractive() bool {
 	return false
 }
 
+func (x *DiffConfigRequest) GetTexts() []*ConfigText {
+	if x != nil {
+		return x.Texts
+	}
+	return nil
+}
+
+func (x *DiffConfigRequest) GetEdits() []*ConfigEdit {
+	if x != nil {
+		return x.Edits
+	}
+	return nil
+}
+
+func (x *DiffConfigRequest) GetDeleteParts() []string {
+	if x != nil {
+		return x.DeleteParts
+	}
+	return nil
+}
+
+func (x *DiffConfigRequest) GetRollbackPart() string {
+	if x != nil {
+		return x.RollbackPart
+	}
+	return ""
+}
+
 type DiffConfigResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// revision is the revision with which the text was compared.
@@ -1027,14 +1490,20 @@ type DiffConfigResponse struct {
 	Rehearsal *Rehearsal `protobuf:"bytes,16,opt,name=rehearsal,proto3" json:"rehearsal,omitempty"`
 	// conflicts summarizes the warnings that a person should confirm: the text reserves the address of a router,
 	// takes the address of a reservation outside the file, or contradicts the options of such a reservation.
-	Conflicts     []string `protobuf:"bytes,17,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
+	Conflicts []string `protobuf:"bytes,17,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
+	// parts lists the parts that the request writes or deletes, and other_parts lists all others. The main text
+	// is called main. Both are empty if the configuration has no named parts, and gets none.
+	Parts      []string `protobuf:"bytes,18,rep,name=parts,proto3" json:"parts,omitempty"`
+	OtherParts []string `protobuf:"bytes,19,rep,name=other_parts,json=otherParts,proto3" json:"other_parts,omitempty"`
+	// digest identifies the changes that edits make. Pass it to ApplyConfig as expected_digest.
+	Digest        string `protobuf:"bytes,20,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiffConfigResponse) Reset() {
 	*x = DiffConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[12]
+	mi := &file_admin_v1_config_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1046,7 +1515,7 @@ func (x *DiffConfigResponse) String() string {
 func (*DiffConfigResponse) ProtoMessage() {}
 
 func (x *DiffConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[12]
+	mi := &file_admin_v1_config_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1059,7 +1528,7 @@ func (x *DiffConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffConfigResponse.ProtoReflect.Descriptor instead.
 func (*DiffConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DiffConfigResponse) GetRevision() uint64 {
@@ -1125,12 +1594,34 @@ func (x *DiffConfigResponse) GetConflicts() []string {
 	return nil
 }
 
+func (x *DiffConfigResponse) GetParts() []string {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *DiffConfigResponse) GetOtherParts() []string {
+	if x != nil {
+		return x.OtherParts
+	}
+	return nil
+}
+
+func (x *DiffConfigResponse) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
 type ApplyConfigRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
-	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// expected_revision, if set, must be the current revision of the configuration. Otherwise the call returns
-	// FAILED_PRECONDITION.
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// source is the text of a configuration file. Give either source, or edits, or texts and delete_parts.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Name   string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// expected_revision, if set, makes the call return FAILED_PRECONDITION if a part that it writes has changed
+	// since that revision. Without named parts, it must be the current revision.
 	ExpectedRevision *uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string  `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -1140,14 +1631,23 @@ type ApplyConfigRequest struct {
 	Protect bool `protobuf:"varint,7,opt,name=protect,proto3" json:"protect,omitempty"`
 	// interactive says that a person sends the text, not a script. An account has one last file for each of the
 	// two, so a person's file counts as a change that the next file of a script must not undo.
-	Interactive   bool `protobuf:"varint,8,opt,name=interactive,proto3" json:"interactive,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Interactive bool `protobuf:"varint,8,opt,name=interactive,proto3" json:"interactive,omitempty"`
+	// texts replaces several parts in one revision, for example to move a subnet.
+	Texts []*ConfigText `protobuf:"bytes,9,rep,name=texts,proto3" json:"texts,omitempty"`
+	// edits are made in order, and become one revision. If one of them fails, none is made.
+	Edits []*ConfigEdit `protobuf:"bytes,10,rep,name=edits,proto3" json:"edits,omitempty"`
+	// delete_parts removes these parts, with their subnets and classes.
+	DeleteParts []string `protobuf:"bytes,11,rep,name=delete_parts,json=deleteParts,proto3" json:"delete_parts,omitempty"`
+	// expected_digest, if set, makes the call return FAILED_PRECONDITION if the edits now make other changes
+	// than DiffConfig has listed.
+	ExpectedDigest string `protobuf:"bytes,12,opt,name=expected_digest,json=expectedDigest,proto3" json:"expected_digest,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ApplyConfigRequest) Reset() {
 	*x = ApplyConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[13]
+	mi := &file_admin_v1_config_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1159,7 +1659,7 @@ func (x *ApplyConfigRequest) String() string {
 func (*ApplyConfigRequest) ProtoMessage() {}
 
 func (x *ApplyConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[13]
+	mi := &file_admin_v1_config_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1172,7 +1672,7 @@ func (x *ApplyConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyConfigRequest.ProtoReflect.Descriptor instead.
 func (*ApplyConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ApplyConfigRequest) GetSource() string {
@@ -1231,6 +1731,34 @@ func (x *ApplyConfigRequest) GetInteractive() bool {
 	return false
 }
 
+func (x *ApplyConfigRequest) GetTexts() []*ConfigText {
+	if x != nil {
+		return x.Texts
+	}
+	return nil
+}
+
+func (x *ApplyConfigRequest) GetEdits() []*ConfigEdit {
+	if x != nil {
+		return x.Edits
+	}
+	return nil
+}
+
+func (x *ApplyConfigRequest) GetDeleteParts() []string {
+	if x != nil {
+		return x.DeleteParts
+	}
+	return nil
+}
+
+func (x *ApplyConfigRequest) GetExpectedDigest() string {
+	if x != nil {
+		return x.ExpectedDigest
+	}
+	return ""
+}
+
 type ApplyConfigResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// revision is the new revision. With validate_only, or if nothing changed, it is the current revision.
@@ -1244,7 +1772,7 @@ type ApplyConfigResponse struct {
 
 func (x *ApplyConfigResponse) Reset() {
 	*x = ApplyConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[14]
+	mi := &file_admin_v1_config_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1256,7 +1784,7 @@ func (x *ApplyConfigResponse) String() string {
 func (*ApplyConfigResponse) ProtoMessage() {}
 
 func (x *ApplyConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[14]
+	mi := &file_admin_v1_config_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1269,7 +1797,7 @@ func (x *ApplyConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyConfigResponse.ProtoReflect.Descriptor instead.
 func (*ApplyConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{14}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ApplyConfigResponse) GetRevision() uint64 {
@@ -1296,14 +1824,17 @@ type RollbackConfigRequest struct {
 	// overwrite allows undoing changes that other users have made since the restored revision.
 	Overwrite bool `protobuf:"varint,5,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
 	// protect refuses to undo changes that other users have made since the restored revision.
-	Protect       bool `protobuf:"varint,6,opt,name=protect,proto3" json:"protect,omitempty"`
+	Protect bool `protobuf:"varint,6,opt,name=protect,proto3" json:"protect,omitempty"`
+	// part is the part that gets the text that it had at that revision. If it is empty, the revision must be
+	// one of the main text.
+	Part          string `protobuf:"bytes,7,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RollbackConfigRequest) Reset() {
 	*x = RollbackConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[15]
+	mi := &file_admin_v1_config_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1315,7 +1846,7 @@ func (x *RollbackConfigRequest) String() string {
 func (*RollbackConfigRequest) ProtoMessage() {}
 
 func (x *RollbackConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[15]
+	mi := &file_admin_v1_config_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1328,7 +1859,7 @@ func (x *RollbackConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackConfigRequest.ProtoReflect.Descriptor instead.
 func (*RollbackConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{15}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RollbackConfigRequest) GetRevision() uint64 {
@@ -1373,6 +1904,13 @@ func (x *RollbackConfigRequest) GetProtect() bool {
 	return false
 }
 
+func (x *RollbackConfigRequest) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
 type RollbackConfigResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -1383,7 +1921,7 @@ type RollbackConfigResponse struct {
 
 func (x *RollbackConfigResponse) Reset() {
 	*x = RollbackConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[16]
+	mi := &file_admin_v1_config_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1933,7 @@ func (x *RollbackConfigResponse) String() string {
 func (*RollbackConfigResponse) ProtoMessage() {}
 
 func (x *RollbackConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[16]
+	mi := &file_admin_v1_config_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1946,7 @@ func (x *RollbackConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackConfigResponse.ProtoReflect.Descriptor instead.
 func (*RollbackConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{16}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RollbackConfigResponse) GetRevision() uint64 {
@@ -1429,7 +1967,7 @@ var File_admin_v1_config_proto protoreflect.FileDescriptor
 
 const file_admin_v1_config_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/config.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/lease.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xea\x01\n" +
+	"\x15admin/v1/config.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/lease.proto\x1a\x15admin/v1/subnet.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfe\x01\n" +
 	"\bRevision\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x18\n" +
@@ -1438,7 +1976,28 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"createTime\x12\x16\n" +
 	"\x06source\x18\x05 \x01(\tR\x06source\x12\x18\n" +
 	"\achanges\x18\x06 \x03(\tR\achanges\x12!\n" +
-	"\fchange_count\x18\a \x01(\rR\vchangeCount\"D\n" +
+	"\fchange_count\x18\a \x01(\rR\vchangeCount\x12\x12\n" +
+	"\x04part\x18\b \x01(\tR\x04part\"z\n" +
+	"\n" +
+	"ConfigPart\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
+	"\fsubnet_count\x18\x02 \x01(\rR\vsubnetCount\x125\n" +
+	"\brevision\x18\x03 \x01(\v2\x19.port67.admin.v1.RevisionR\brevision\"8\n" +
+	"\n" +
+	"ConfigText\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xc0\x01\n" +
+	"\n" +
+	"ConfigEdit\x12=\n" +
+	"\x06subnet\x18\x01 \x01(\v2#.port67.admin.v1.DraftSubnetRequestH\x00R\x06subnet\x127\n" +
+	"\x04pool\x18\x02 \x01(\v2!.port67.admin.v1.DraftPoolRequestH\x00R\x04pool\x122\n" +
+	"\x05block\x18\x03 \x01(\v2\x1a.port67.admin.v1.BlockEditH\x00R\x05blockB\x06\n" +
+	"\x04kind\"k\n" +
+	"\tBlockEdit\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\tR\x06device\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
+	"\aunblock\x18\x03 \x01(\bR\aunblock\x12\x14\n" +
+	"\x05table\x18\x04 \x01(\fR\x05table\"D\n" +
 	"\x06Change\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
@@ -1485,21 +2044,30 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x0fUnplayedClients\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12!\n" +
 	"\fclient_count\x18\x02 \x01(\x04R\vclientCount\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text\"D\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"u\n" +
 	"\x10GetConfigRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"J\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\x12\x12\n" +
+	"\x04part\x18\x03 \x01(\tR\x04part\x12\x1b\n" +
+	"\tall_parts\x18\x04 \x01(\bR\ballParts\"{\n" +
 	"\x11GetConfigResponse\x125\n" +
-	"\brevision\x18\x01 \x01(\v2\x19.port67.admin.v1.RevisionR\brevision\"\x82\x01\n" +
+	"\brevision\x18\x01 \x01(\v2\x19.port67.admin.v1.RevisionR\brevision\x12/\n" +
+	"\x05parts\x18\x02 \x03(\v2\x19.port67.admin.v1.RevisionR\x05parts\".\n" +
+	"\x16ListConfigPartsRequest\x12\x14\n" +
+	"\x05stale\x18\x01 \x01(\bR\x05stale\"L\n" +
+	"\x17ListConfigPartsResponse\x121\n" +
+	"\x05parts\x18\x01 \x03(\v2\x1b.port67.admin.v1.ConfigPartR\x05parts\"\xb3\x01\n" +
 	"\x14ListRevisionsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x14\n" +
 	"\x05stale\x18\x03 \x01(\bR\x05stale\x12\x18\n" +
-	"\achanges\x18\x04 \x01(\bR\achanges\"x\n" +
+	"\achanges\x18\x04 \x01(\bR\achanges\x12\x12\n" +
+	"\x04part\x18\x05 \x01(\tR\x04part\x12\x1b\n" +
+	"\tall_parts\x18\x06 \x01(\bR\ballParts\"x\n" +
 	"\x15ListRevisionsResponse\x127\n" +
 	"\trevisions\x18\x01 \x03(\v2\x19.port67.admin.v1.RevisionR\trevisions\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xab\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xd9\x03\n" +
 	"\x11DiffConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -1508,8 +2076,13 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x11rollback_revision\x18\x05 \x01(\x04R\x10rollbackRevision\x12\x1a\n" +
 	"\brehearse\x18\x06 \x01(\bR\brehearse\x12!\n" +
 	"\fchanges_only\x18\a \x01(\bR\vchangesOnly\x12 \n" +
-	"\vinteractive\x18\b \x01(\bR\vinteractiveB\x14\n" +
-	"\x12_expected_revision\"\x9f\x03\n" +
+	"\vinteractive\x18\b \x01(\bR\vinteractive\x121\n" +
+	"\x05texts\x18\t \x03(\v2\x1b.port67.admin.v1.ConfigTextR\x05texts\x121\n" +
+	"\x05edits\x18\n" +
+	" \x03(\v2\x1b.port67.admin.v1.ConfigEditR\x05edits\x12!\n" +
+	"\fdelete_parts\x18\v \x03(\tR\vdeleteParts\x12#\n" +
+	"\rrollback_part\x18\f \x01(\tR\frollbackPartB\x14\n" +
+	"\x12_expected_revision\"\xee\x03\n" +
 	"\x12DiffConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x121\n" +
 	"\achanges\x18\x02 \x03(\v2\x17.port67.admin.v1.ChangeR\achanges\x12:\n" +
@@ -1519,7 +2092,11 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\rbase_revision\x18\x06 \x01(\x04R\fbaseRevision\x12\x1a\n" +
 	"\bwarnings\x18\x0f \x03(\tR\bwarnings\x128\n" +
 	"\trehearsal\x18\x10 \x01(\v2\x1a.port67.admin.v1.RehearsalR\trehearsal\x12\x1c\n" +
-	"\tconflicts\x18\x11 \x03(\tR\tconflicts\"\xa1\x02\n" +
+	"\tconflicts\x18\x11 \x03(\tR\tconflicts\x12\x14\n" +
+	"\x05parts\x18\x12 \x03(\tR\x05parts\x12\x1f\n" +
+	"\vother_parts\x18\x13 \x03(\tR\n" +
+	"otherParts\x12\x16\n" +
+	"\x06digest\x18\x14 \x01(\tR\x06digest\"\xd3\x03\n" +
 	"\x12ApplyConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x120\n" +
@@ -1528,25 +2105,32 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\x12\x1c\n" +
 	"\toverwrite\x18\x06 \x01(\bR\toverwrite\x12\x18\n" +
 	"\aprotect\x18\a \x01(\bR\aprotect\x12 \n" +
-	"\vinteractive\x18\b \x01(\bR\vinteractiveB\x14\n" +
+	"\vinteractive\x18\b \x01(\bR\vinteractive\x121\n" +
+	"\x05texts\x18\t \x03(\v2\x1b.port67.admin.v1.ConfigTextR\x05texts\x121\n" +
+	"\x05edits\x18\n" +
+	" \x03(\v2\x1b.port67.admin.v1.ConfigEditR\x05edits\x12!\n" +
+	"\fdelete_parts\x18\v \x03(\tR\vdeleteParts\x12'\n" +
+	"\x0fexpected_digest\x18\f \x01(\tR\x0eexpectedDigestB\x14\n" +
 	"\x12_expected_revision\"O\n" +
 	"\x13ApplyConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1c\n" +
-	"\tunchanged\x18\x02 \x01(\bR\tunchanged\"\xf2\x01\n" +
+	"\tunchanged\x18\x02 \x01(\bR\tunchanged\"\x86\x02\n" +
 	"\x15RollbackConfigRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x120\n" +
 	"\x11expected_revision\x18\x02 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12\x18\n" +
 	"\acomment\x18\x03 \x01(\tR\acomment\x12#\n" +
 	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\x12\x1c\n" +
 	"\toverwrite\x18\x05 \x01(\bR\toverwrite\x12\x18\n" +
-	"\aprotect\x18\x06 \x01(\bR\aprotectB\x14\n" +
+	"\aprotect\x18\x06 \x01(\bR\aprotect\x12\x12\n" +
+	"\x04part\x18\a \x01(\tR\x04partB\x14\n" +
 	"\x12_expected_revision\"R\n" +
 	"\x16RollbackConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1c\n" +
-	"\tunchanged\x18\x02 \x01(\bR\tunchanged2\xd7\x03\n" +
+	"\tunchanged\x18\x02 \x01(\bR\tunchanged2\xbd\x04\n" +
 	"\rConfigService\x12R\n" +
 	"\tGetConfig\x12!.port67.admin.v1.GetConfigRequest\x1a\".port67.admin.v1.GetConfigResponse\x12^\n" +
-	"\rListRevisions\x12%.port67.admin.v1.ListRevisionsRequest\x1a&.port67.admin.v1.ListRevisionsResponse\x12U\n" +
+	"\rListRevisions\x12%.port67.admin.v1.ListRevisionsRequest\x1a&.port67.admin.v1.ListRevisionsResponse\x12d\n" +
+	"\x0fListConfigParts\x12'.port67.admin.v1.ListConfigPartsRequest\x1a(.port67.admin.v1.ListConfigPartsResponse\x12U\n" +
 	"\n" +
 	"DiffConfig\x12\".port67.admin.v1.DiffConfigRequest\x1a#.port67.admin.v1.DiffConfigResponse\x12X\n" +
 	"\vApplyConfig\x12#.port67.admin.v1.ApplyConfigRequest\x1a$.port67.admin.v1.ApplyConfigResponse\x12a\n" +
@@ -1564,54 +2148,74 @@ func file_admin_v1_config_proto_rawDescGZIP() []byte {
 	return file_admin_v1_config_proto_rawDescData
 }
 
-var file_admin_v1_config_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_admin_v1_config_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_admin_v1_config_proto_goTypes = []any{
-	(*Revision)(nil),               // 0: port67.admin.v1.Revision
-	(*Change)(nil),                 // 1: port67.admin.v1.Change
-	(*Overwritten)(nil),            // 2: port67.admin.v1.Overwritten
-	(*StrandedLease)(nil),          // 3: port67.admin.v1.StrandedLease
-	(*Rehearsal)(nil),              // 4: port67.admin.v1.Rehearsal
-	(*AffectedClients)(nil),        // 5: port67.admin.v1.AffectedClients
-	(*UnplayedClients)(nil),        // 6: port67.admin.v1.UnplayedClients
-	(*GetConfigRequest)(nil),       // 7: port67.admin.v1.GetConfigRequest
-	(*GetConfigResponse)(nil),      // 8: port67.admin.v1.GetConfigResponse
-	(*ListRevisionsRequest)(nil),   // 9: port67.admin.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil),  // 10: port67.admin.v1.ListRevisionsResponse
-	(*DiffConfigRequest)(nil),      // 11: port67.admin.v1.DiffConfigRequest
-	(*DiffConfigResponse)(nil),     // 12: port67.admin.v1.DiffConfigResponse
-	(*ApplyConfigRequest)(nil),     // 13: port67.admin.v1.ApplyConfigRequest
-	(*ApplyConfigResponse)(nil),    // 14: port67.admin.v1.ApplyConfigResponse
-	(*RollbackConfigRequest)(nil),  // 15: port67.admin.v1.RollbackConfigRequest
-	(*RollbackConfigResponse)(nil), // 16: port67.admin.v1.RollbackConfigResponse
-	(*timestamppb.Timestamp)(nil),  // 17: google.protobuf.Timestamp
-	(*Lease)(nil),                  // 18: port67.admin.v1.Lease
+	(*Revision)(nil),                // 0: port67.admin.v1.Revision
+	(*ConfigPart)(nil),              // 1: port67.admin.v1.ConfigPart
+	(*ConfigText)(nil),              // 2: port67.admin.v1.ConfigText
+	(*ConfigEdit)(nil),              // 3: port67.admin.v1.ConfigEdit
+	(*BlockEdit)(nil),               // 4: port67.admin.v1.BlockEdit
+	(*Change)(nil),                  // 5: port67.admin.v1.Change
+	(*Overwritten)(nil),             // 6: port67.admin.v1.Overwritten
+	(*StrandedLease)(nil),           // 7: port67.admin.v1.StrandedLease
+	(*Rehearsal)(nil),               // 8: port67.admin.v1.Rehearsal
+	(*AffectedClients)(nil),         // 9: port67.admin.v1.AffectedClients
+	(*UnplayedClients)(nil),         // 10: port67.admin.v1.UnplayedClients
+	(*GetConfigRequest)(nil),        // 11: port67.admin.v1.GetConfigRequest
+	(*GetConfigResponse)(nil),       // 12: port67.admin.v1.GetConfigResponse
+	(*ListConfigPartsRequest)(nil),  // 13: port67.admin.v1.ListConfigPartsRequest
+	(*ListConfigPartsResponse)(nil), // 14: port67.admin.v1.ListConfigPartsResponse
+	(*ListRevisionsRequest)(nil),    // 15: port67.admin.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil),   // 16: port67.admin.v1.ListRevisionsResponse
+	(*DiffConfigRequest)(nil),       // 17: port67.admin.v1.DiffConfigRequest
+	(*DiffConfigResponse)(nil),      // 18: port67.admin.v1.DiffConfigResponse
+	(*ApplyConfigRequest)(nil),      // 19: port67.admin.v1.ApplyConfigRequest
+	(*ApplyConfigResponse)(nil),     // 20: port67.admin.v1.ApplyConfigResponse
+	(*RollbackConfigRequest)(nil),   // 21: port67.admin.v1.RollbackConfigRequest
+	(*RollbackConfigResponse)(nil),  // 22: port67.admin.v1.RollbackConfigResponse
+	(*timestamppb.Timestamp)(nil),   // 23: google.protobuf.Timestamp
+	(*DraftSubnetRequest)(nil),      // 24: port67.admin.v1.DraftSubnetRequest
+	(*DraftPoolRequest)(nil),        // 25: port67.admin.v1.DraftPoolRequest
+	(*Lease)(nil),                   // 26: port67.admin.v1.Lease
 }
 var file_admin_v1_config_proto_depIdxs = []int32{
-	17, // 0: port67.admin.v1.Revision.create_time:type_name -> google.protobuf.Timestamp
-	18, // 1: port67.admin.v1.StrandedLease.lease:type_name -> port67.admin.v1.Lease
-	5,  // 2: port67.admin.v1.Rehearsal.groups:type_name -> port67.admin.v1.AffectedClients
-	6,  // 3: port67.admin.v1.Rehearsal.not_played:type_name -> port67.admin.v1.UnplayedClients
-	0,  // 4: port67.admin.v1.GetConfigResponse.revision:type_name -> port67.admin.v1.Revision
-	0,  // 5: port67.admin.v1.ListRevisionsResponse.revisions:type_name -> port67.admin.v1.Revision
-	1,  // 6: port67.admin.v1.DiffConfigResponse.changes:type_name -> port67.admin.v1.Change
-	3,  // 7: port67.admin.v1.DiffConfigResponse.stranded:type_name -> port67.admin.v1.StrandedLease
-	2,  // 8: port67.admin.v1.DiffConfigResponse.overwritten:type_name -> port67.admin.v1.Overwritten
-	4,  // 9: port67.admin.v1.DiffConfigResponse.rehearsal:type_name -> port67.admin.v1.Rehearsal
-	7,  // 10: port67.admin.v1.ConfigService.GetConfig:input_type -> port67.admin.v1.GetConfigRequest
-	9,  // 11: port67.admin.v1.ConfigService.ListRevisions:input_type -> port67.admin.v1.ListRevisionsRequest
-	11, // 12: port67.admin.v1.ConfigService.DiffConfig:input_type -> port67.admin.v1.DiffConfigRequest
-	13, // 13: port67.admin.v1.ConfigService.ApplyConfig:input_type -> port67.admin.v1.ApplyConfigRequest
-	15, // 14: port67.admin.v1.ConfigService.RollbackConfig:input_type -> port67.admin.v1.RollbackConfigRequest
-	8,  // 15: port67.admin.v1.ConfigService.GetConfig:output_type -> port67.admin.v1.GetConfigResponse
-	10, // 16: port67.admin.v1.ConfigService.ListRevisions:output_type -> port67.admin.v1.ListRevisionsResponse
-	12, // 17: port67.admin.v1.ConfigService.DiffConfig:output_type -> port67.admin.v1.DiffConfigResponse
-	14, // 18: port67.admin.v1.ConfigService.ApplyConfig:output_type -> port67.admin.v1.ApplyConfigResponse
-	16, // 19: port67.admin.v1.ConfigService.RollbackConfig:output_type -> port67.admin.v1.RollbackConfigResponse
-	15, // [15:20] is the sub-list for method output_type
-	10, // [10:15] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	23, // 0: port67.admin.v1.Revision.create_time:type_name -> google.protobuf.Timestamp
+	0,  // 1: port67.admin.v1.ConfigPart.revision:type_name -> port67.admin.v1.Revision
+	24, // 2: port67.admin.v1.ConfigEdit.subnet:type_name -> port67.admin.v1.DraftSubnetRequest
+	25, // 3: port67.admin.v1.ConfigEdit.pool:type_name -> port67.admin.v1.DraftPoolRequest
+	4,  // 4: port67.admin.v1.ConfigEdit.block:type_name -> port67.admin.v1.BlockEdit
+	26, // 5: port67.admin.v1.StrandedLease.lease:type_name -> port67.admin.v1.Lease
+	9,  // 6: port67.admin.v1.Rehearsal.groups:type_name -> port67.admin.v1.AffectedClients
+	10, // 7: port67.admin.v1.Rehearsal.not_played:type_name -> port67.admin.v1.UnplayedClients
+	0,  // 8: port67.admin.v1.GetConfigResponse.revision:type_name -> port67.admin.v1.Revision
+	0,  // 9: port67.admin.v1.GetConfigResponse.parts:type_name -> port67.admin.v1.Revision
+	1,  // 10: port67.admin.v1.ListConfigPartsResponse.parts:type_name -> port67.admin.v1.ConfigPart
+	0,  // 11: port67.admin.v1.ListRevisionsResponse.revisions:type_name -> port67.admin.v1.Revision
+	2,  // 12: port67.admin.v1.DiffConfigRequest.texts:type_name -> port67.admin.v1.ConfigText
+	3,  // 13: port67.admin.v1.DiffConfigRequest.edits:type_name -> port67.admin.v1.ConfigEdit
+	5,  // 14: port67.admin.v1.DiffConfigResponse.changes:type_name -> port67.admin.v1.Change
+	7,  // 15: port67.admin.v1.DiffConfigResponse.stranded:type_name -> port67.admin.v1.StrandedLease
+	6,  // 16: port67.admin.v1.DiffConfigResponse.overwritten:type_name -> port67.admin.v1.Overwritten
+	8,  // 17: port67.admin.v1.DiffConfigResponse.rehearsal:type_name -> port67.admin.v1.Rehearsal
+	2,  // 18: port67.admin.v1.ApplyConfigRequest.texts:type_name -> port67.admin.v1.ConfigText
+	3,  // 19: port67.admin.v1.ApplyConfigRequest.edits:type_name -> port67.admin.v1.ConfigEdit
+	11, // 20: port67.admin.v1.ConfigService.GetConfig:input_type -> port67.admin.v1.GetConfigRequest
+	15, // 21: port67.admin.v1.ConfigService.ListRevisions:input_type -> port67.admin.v1.ListRevisionsRequest
+	13, // 22: port67.admin.v1.ConfigService.ListConfigParts:input_type -> port67.admin.v1.ListConfigPartsRequest
+	17, // 23: port67.admin.v1.ConfigService.DiffConfig:input_type -> port67.admin.v1.DiffConfigRequest
+	19, // 24: port67.admin.v1.ConfigService.ApplyConfig:input_type -> port67.admin.v1.ApplyConfigRequest
+	21, // 25: port67.admin.v1.ConfigService.RollbackConfig:input_type -> port67.admin.v1.RollbackConfigRequest
+	12, // 26: port67.admin.v1.ConfigService.GetConfig:output_type -> port67.admin.v1.GetConfigResponse
+	16, // 27: port67.admin.v1.ConfigService.ListRevisions:output_type -> port67.admin.v1.ListRevisionsResponse
+	14, // 28: port67.admin.v1.ConfigService.ListConfigParts:output_type -> port67.admin.v1.ListConfigPartsResponse
+	18, // 29: port67.admin.v1.ConfigService.DiffConfig:output_type -> port67.admin.v1.DiffConfigResponse
+	20, // 30: port67.admin.v1.ConfigService.ApplyConfig:output_type -> port67.admin.v1.ApplyConfigResponse
+	22, // 31: port67.admin.v1.ConfigService.RollbackConfig:output_type -> port67.admin.v1.RollbackConfigResponse
+	26, // [26:32] is the sub-list for method output_type
+	20, // [20:26] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_config_proto_init() }
@@ -1620,16 +2224,22 @@ func file_admin_v1_config_proto_init() {
 		return
 	}
 	file_admin_v1_lease_proto_init()
-	file_admin_v1_config_proto_msgTypes[11].OneofWrappers = []any{}
-	file_admin_v1_config_proto_msgTypes[13].OneofWrappers = []any{}
-	file_admin_v1_config_proto_msgTypes[15].OneofWrappers = []any{}
+	file_admin_v1_subnet_proto_init()
+	file_admin_v1_config_proto_msgTypes[3].OneofWrappers = []any{
+		(*ConfigEdit_Subnet)(nil),
+		(*ConfigEdit_Pool)(nil),
+		(*ConfigEdit_Block)(nil),
+	}
+	file_admin_v1_config_proto_msgTypes[17].OneofWrappers = []any{}
+	file_admin_v1_config_proto_msgTypes[19].OneofWrappers = []any{}
+	file_admin_v1_config_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_config_proto_rawDesc), len(file_admin_v1_config_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,19 +19,23 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ConfigService_GetConfig_FullMethodName      = "/port67.admin.v1.ConfigService/GetConfig"
-	ConfigService_ListRevisions_FullMethodName  = "/port67.admin.v1.ConfigService/ListRevisions"
-	ConfigService_DiffConfig_FullMethodName     = "/port67.admin.v1.ConfigService/DiffConfig"
-	ConfigService_ApplyConfig_FullMethodName    = "/port67.admin.v1.ConfigService/ApplyConfig"
-	ConfigService_RollbackConfig_FullMethodName = "/port67.admin.v1.ConfigService/RollbackConfig"
+	ConfigService_GetConfig_FullMethodName       = "/port67.admin.v1.ConfigService/GetConfig"
+	ConfigService_ListRevisions_FullMethodName   = "/port67.admin.v1.ConfigService/ListRevisions"
+	ConfigService_ListConfigParts_FullMethodName = "/port67.admin.v1.ConfigService/ListConfigParts"
+	ConfigService_DiffConfig_FullMethodName      = "/port67.admin.v1.ConfigService/DiffConfig"
+	ConfigService_ApplyConfig_FullMethodName     = "/port67.admin.v1.ConfigService/ApplyConfig"
+	ConfigService_RollbackConfig_FullMethodName  = "/port67.admin.v1.ConfigService/RollbackConfig"
 )
 
 // ConfigServiceClient is the client API for ConfigService service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ConfigService shows the configuration of the cluster and its earlier revisions, and replaces the
-// configuration as a whole.
+// ConfigService shows the configuration of the cluster and its earlier revisions, and changes it.
+//
+// The configuration has a main text, and may have named parts. A text names its part with the key part, and
+// replaces only that part. All parts share one counter of revisions, but each has its own history. Where a
+// field below speaks of the current revision, it means the last revision of the parts in question.
 //
 // Every configuration text has a base revision, which is the revision from which the text was made. GetConfig
 // names the base revision in the first line of the text, the revision line. A text without a revision line is
@@ -49,6 +53,8 @@ type ConfigServiceClient interface {
 	GetConfig(ctx context.Context, in *GetConfigRequest, opts ...grpc.CallOption) (*GetConfigResponse, error)
 	// ListRevisions returns the revisions that the cluster still keeps, newest first.
 	ListRevisions(ctx context.Context, in *ListRevisionsRequest, opts ...grpc.CallOption) (*ListRevisionsResponse, error)
+	// ListConfigParts returns the main text and the named parts, without their texts.
+	ListConfigParts(ctx context.Context, in *ListConfigPartsRequest, opts ...grpc.CallOption) (*ListConfigPartsResponse, error)
 	// DiffConfig returns the changes that a configuration would make. It also returns the stranded leases,
 	// which are the leases whose clients could not keep their addresses.
 	DiffConfig(ctx context.Context, in *DiffConfigRequest, opts ...grpc.CallOption) (*DiffConfigResponse, error)
@@ -91,6 +97,16 @@ func (c *configServiceClient) ListRevisions(ctx context.Context, in *ListRevisio
 	return out, nil
 }
 
+func (c *configServiceClient) ListConfigParts(ctx context.Context, in *ListConfigPartsRequest, opts ...grpc.CallOption) (*ListConfigPartsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListConfigPartsResponse)
+	err := c.cc.Invoke(ctx, ConfigService_ListConfigParts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *configServiceClient) DiffConfig(ctx context.Context, in *DiffConfigRequest, opts ...grpc.CallOption) (*DiffConfigResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DiffConfigResponse)
@@ -125,8 +141,11 @@ func (c *configServiceClient) RollbackConfig(ctx context.Context, in *RollbackCo
 // All implementations must embed UnimplementedConfigServiceServer
 // for forward compatibility.
 //
-// ConfigService shows the configuration of the cluster and its earlier revisions, and replaces the
-// configuration as a whole.
+// ConfigService shows the configuration of the cluster and its earlier revisions, and changes it.
+//
+// The configuration has a main text, and may have named parts. A text names its part with the key part, and
+// replaces only that part. All parts share one counter of revisions, but each has its own history. Where a
+// field below speaks of the current revision, it means the last revision of the parts in question.
 //
 // Every configuration text has a base revision, which is the revision from which the text was made. GetConfig
 // names the base revision in the first line of the text, the revision line. A text without a revision line is
@@ -144,6 +163,8 @@ type ConfigServiceServer interface {
 	GetConfig(context.Context, *GetConfigRequest) (*GetConfigResponse, error)
 	// ListRevisions returns the revisions that the cluster still keeps, newest first.
 	ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error)
+	// ListConfigParts returns the main text and the named parts, without their texts.
+	ListConfigParts(context.Context, *ListConfigPartsRequest) (*ListConfigPartsResponse, error)
 	// DiffConfig returns the changes that a configuration would make. It also returns the stranded leases,
 	// which are the leases whose clients could not keep their addresses.
 	DiffConfig(context.Context, *DiffConfigRequest) (*DiffConfigResponse, error)
@@ -171,6 +192,9 @@ func (UnimplementedConfigServiceServer) GetConfig(context.Context, *GetConfigReq
 }
 func (UnimplementedConfigServiceServer) ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRevisions not implemented")
+}
+func (UnimplementedConfigServiceServer) ListConfigParts(context.Context, *ListConfigPartsRequest) (*ListConfigPartsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListConfigParts not implemented")
 }
 func (UnimplementedConfigServiceServer) DiffConfig(context.Context, *DiffConfigRequest) (*DiffConfigResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DiffConfig not implemented")
@@ -234,6 +258,24 @@ func _ConfigService_ListRevisions_Handler(srv interface{}, ctx context.Context, 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ConfigServiceServer).ListRevisions(ctx, req.(*ListRevisionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ConfigService_ListConfigParts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListConfigPartsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConfigServiceServer).ListConfigParts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ConfigService_ListConfigParts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConfigServiceServer).ListConfigParts(ctx, req.(*ListConfigPartsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -306,6 +348,10 @@ var ConfigService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListRevisions",
 			Handler:    _ConfigService_ListRevisions_Handler,
+		},
+		{
+			MethodName: "ListConfigParts",
+			Handler:    _ConfigService_ListConfigParts_Handler,
 		},
 		{
 			MethodName: "DiffConfig",

@@ -601,8 +601,10 @@ type ReportSyncRequest struct {
 	Every *durationpb.Duration `protobuf:"bytes,3,opt,name=every,proto3" json:"every,omitempty"`
 	// trial means that neither this run nor an earlier run has succeeded. The alarm then ends after a day,
 	// unless the cluster knows an interval or a success.
-	Trial         bool `protobuf:"varint,4,opt,name=trial,proto3" json:"trial,omitempty"`
-	ValidateOnly  bool `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	Trial        bool `protobuf:"varint,4,opt,name=trial,proto3" json:"trial,omitempty"`
+	ValidateOnly bool `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// part is the part of the configuration that the command writes. Default: the main text.
+	Part          string `protobuf:"bytes,6,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -672,6 +674,13 @@ func (x *ReportSyncRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *ReportSyncRequest) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
 type ReportSyncResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -709,8 +718,10 @@ func (*ReportSyncResponse) Descriptor() ([]byte, []int) {
 }
 
 type ForgetSyncRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ValidateOnly  bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	ValidateOnly bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// part has the same meaning as in ReportSyncRequest.
+	Part          string `protobuf:"bytes,2,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -750,6 +761,13 @@ func (x *ForgetSyncRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ForgetSyncRequest) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
 }
 
 type ForgetSyncResponse struct {
@@ -833,16 +851,18 @@ const file_admin_v1_source_proto_rawDesc = "" +
 	"\tauthority\x18\x03 \x01(\fR\tauthority\x12\x16\n" +
 	"\x06delete\x18\x04 \x01(\bR\x06delete\x12#\n" +
 	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\"\x16\n" +
-	"\x14PutSourceKeyResponse\"\xad\x01\n" +
+	"\x14PutSourceKeyResponse\"\xc1\x01\n" +
 	"\x11ReportSyncRequest\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x18\n" +
 	"\atrouble\x18\x02 \x01(\tR\atrouble\x12/\n" +
 	"\x05every\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05every\x12\x14\n" +
 	"\x05trial\x18\x04 \x01(\bR\x05trial\x12#\n" +
-	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\"\x14\n" +
-	"\x12ReportSyncResponse\"8\n" +
+	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\x12\x12\n" +
+	"\x04part\x18\x06 \x01(\tR\x04part\"\x14\n" +
+	"\x12ReportSyncResponse\"L\n" +
 	"\x11ForgetSyncRequest\x12#\n" +
-	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\"\x14\n" +
+	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\x12\x12\n" +
+	"\x04part\x18\x02 \x01(\tR\x04part\"\x14\n" +
 	"\x12ForgetSyncResponse2\xa5\x04\n" +
 	"\rSourceService\x12X\n" +
 	"\vListSources\x12#.port67.admin.v1.ListSourcesRequest\x1a$.port67.admin.v1.ListSourcesResponse\x12U\n" +

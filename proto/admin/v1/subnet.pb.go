@@ -316,7 +316,11 @@ type Subnet struct {
 	Exclude []string `protobuf:"bytes,28,rep,name=exclude,proto3" json:"exclude,omitempty"`
 	// overrides lists the settings and options that only the clients of a pool or a class get, instead of those
 	// in settings. The key of an option is its name. Only GetSubnet sets this field.
-	Overrides     []*SettingValue `protobuf:"bytes,29,rep,name=overrides,proto3" json:"overrides,omitempty"`
+	Overrides []*SettingValue `protobuf:"bytes,29,rep,name=overrides,proto3" json:"overrides,omitempty"`
+	// part is the part of the configuration that has the subnet. It is empty for the main text.
+	Part string `protobuf:"bytes,30,opt,name=part,proto3" json:"part,omitempty"`
+	// peak is the highest usage of the subnet's address pools.
+	Peak          *Peak `protobuf:"bytes,31,opt,name=peak,proto3" json:"peak,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -526,6 +530,84 @@ func (x *Subnet) GetOverrides() []*SettingValue {
 	return nil
 }
 
+func (x *Subnet) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
+func (x *Subnet) GetPeak() *Peak {
+	if x != nil {
+		return x.Peak
+	}
+	return nil
+}
+
+// Peak is the highest number of used addresses or prefixes in the last seven days. Each node measures it once
+// a minute while it has a quorum, and keeps it through a restart.
+type Peak struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Used  uint64                 `protobuf:"varint,1,opt,name=used,proto3" json:"used,omitempty"`
+	// time is the first time at which that number was measured.
+	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	// observed is the time since the first measurement, and at most seven days.
+	Observed      *durationpb.Duration `protobuf:"bytes,3,opt,name=observed,proto3" json:"observed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Peak) Reset() {
+	*x = Peak{}
+	mi := &file_admin_v1_subnet_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Peak) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Peak) ProtoMessage() {}
+
+func (x *Peak) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_subnet_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Peak.ProtoReflect.Descriptor instead.
+func (*Peak) Descriptor() ([]byte, []int) {
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Peak) GetUsed() uint64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *Peak) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *Peak) GetObserved() *durationpb.Duration {
+	if x != nil {
+		return x.Observed
+	}
+	return nil
+}
+
 // Forecast predicts the usage of a subnet. It is a linear fit to the samples that the answering node has
 // taken since it started, for at most one week. The forecast does not take working hours into account.
 type Forecast struct {
@@ -541,7 +623,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[3]
+	mi := &file_admin_v1_subnet_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -553,7 +635,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[3]
+	mi := &file_admin_v1_subnet_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -566,7 +648,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Forecast) GetTrend() Trend {
@@ -613,14 +695,16 @@ type Pool struct {
 	Note string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
 	// closed says why no new client gets a free address of the pool now, in words that follow "the pool". It is
 	// empty if the pool is open.
-	Closed        string `protobuf:"bytes,11,opt,name=closed,proto3" json:"closed,omitempty"`
+	Closed string `protobuf:"bytes,11,opt,name=closed,proto3" json:"closed,omitempty"`
+	// peak is set only for a pool that delegates prefixes, like forecast.
+	Peak          *Peak `protobuf:"bytes,12,opt,name=peak,proto3" json:"peak,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[4]
+	mi := &file_admin_v1_subnet_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +716,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[4]
+	mi := &file_admin_v1_subnet_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +729,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Pool) GetRange() string {
@@ -725,6 +809,13 @@ func (x *Pool) GetClosed() string {
 	return ""
 }
 
+func (x *Pool) GetPeak() *Peak {
+	if x != nil {
+		return x.Peak
+	}
+	return nil
+}
+
 // EffectiveSettings contains the settings that apply to a subnet after inheritance.
 type EffectiveSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -783,7 +874,7 @@ type EffectiveSettings struct {
 
 func (x *EffectiveSettings) Reset() {
 	*x = EffectiveSettings{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[5]
+	mi := &file_admin_v1_subnet_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -795,7 +886,7 @@ func (x *EffectiveSettings) String() string {
 func (*EffectiveSettings) ProtoMessage() {}
 
 func (x *EffectiveSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[5]
+	mi := &file_admin_v1_subnet_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -808,7 +899,7 @@ func (x *EffectiveSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectiveSettings.ProtoReflect.Descriptor instead.
 func (*EffectiveSettings) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EffectiveSettings) GetLeaseDefault() *durationpb.Duration {
@@ -1058,7 +1149,7 @@ type SettingValue struct {
 
 func (x *SettingValue) Reset() {
 	*x = SettingValue{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[6]
+	mi := &file_admin_v1_subnet_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1161,7 @@ func (x *SettingValue) String() string {
 func (*SettingValue) ProtoMessage() {}
 
 func (x *SettingValue) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[6]
+	mi := &file_admin_v1_subnet_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1174,7 @@ func (x *SettingValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingValue.ProtoReflect.Descriptor instead.
 func (*SettingValue) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SettingValue) GetKey() string {
@@ -1124,7 +1215,7 @@ type BOOTPSettings struct {
 
 func (x *BOOTPSettings) Reset() {
 	*x = BOOTPSettings{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[7]
+	mi := &file_admin_v1_subnet_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1227,7 @@ func (x *BOOTPSettings) String() string {
 func (*BOOTPSettings) ProtoMessage() {}
 
 func (x *BOOTPSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[7]
+	mi := &file_admin_v1_subnet_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1240,7 @@ func (x *BOOTPSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BOOTPSettings.ProtoReflect.Descriptor instead.
 func (*BOOTPSettings) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BOOTPSettings) GetDynamic() bool {
@@ -1211,7 +1302,7 @@ type Option struct {
 
 func (x *Option) Reset() {
 	*x = Option{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[8]
+	mi := &file_admin_v1_subnet_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1314,7 @@ func (x *Option) String() string {
 func (*Option) ProtoMessage() {}
 
 func (x *Option) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[8]
+	mi := &file_admin_v1_subnet_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1327,7 @@ func (x *Option) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Option.ProtoReflect.Descriptor instead.
 func (*Option) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Option) GetCode() uint32 {
@@ -1283,7 +1374,7 @@ type ListSubnetsRequest struct {
 
 func (x *ListSubnetsRequest) Reset() {
 	*x = ListSubnetsRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[9]
+	mi := &file_admin_v1_subnet_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1386,7 @@ func (x *ListSubnetsRequest) String() string {
 func (*ListSubnetsRequest) ProtoMessage() {}
 
 func (x *ListSubnetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[9]
+	mi := &file_admin_v1_subnet_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1399,7 @@ func (x *ListSubnetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubnetsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubnetsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListSubnetsRequest) GetPageSize() int32 {
@@ -1351,7 +1442,7 @@ type ListSubnetsResponse struct {
 
 func (x *ListSubnetsResponse) Reset() {
 	*x = ListSubnetsResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[10]
+	mi := &file_admin_v1_subnet_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1454,7 @@ func (x *ListSubnetsResponse) String() string {
 func (*ListSubnetsResponse) ProtoMessage() {}
 
 func (x *ListSubnetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[10]
+	mi := &file_admin_v1_subnet_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1467,7 @@ func (x *ListSubnetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubnetsResponse.ProtoReflect.Descriptor instead.
 func (*ListSubnetsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListSubnetsResponse) GetSubnets() []*Subnet {
@@ -1410,7 +1501,7 @@ type GetSubnetRequest struct {
 
 func (x *GetSubnetRequest) Reset() {
 	*x = GetSubnetRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[11]
+	mi := &file_admin_v1_subnet_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1513,7 @@ func (x *GetSubnetRequest) String() string {
 func (*GetSubnetRequest) ProtoMessage() {}
 
 func (x *GetSubnetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[11]
+	mi := &file_admin_v1_subnet_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1526,7 @@ func (x *GetSubnetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSubnetRequest.ProtoReflect.Descriptor instead.
 func (*GetSubnetRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetSubnetRequest) GetPrefix() string {
@@ -1462,7 +1553,7 @@ type GetSubnetResponse struct {
 
 func (x *GetSubnetResponse) Reset() {
 	*x = GetSubnetResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[12]
+	mi := &file_admin_v1_subnet_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1565,7 @@ func (x *GetSubnetResponse) String() string {
 func (*GetSubnetResponse) ProtoMessage() {}
 
 func (x *GetSubnetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[12]
+	mi := &file_admin_v1_subnet_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1578,7 @@ func (x *GetSubnetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSubnetResponse.ProtoReflect.Descriptor instead.
 func (*GetSubnetResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetSubnetResponse) GetSubnet() *Subnet {
@@ -1513,7 +1604,7 @@ type GetSubnetUsageRequest struct {
 
 func (x *GetSubnetUsageRequest) Reset() {
 	*x = GetSubnetUsageRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[13]
+	mi := &file_admin_v1_subnet_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1616,7 @@ func (x *GetSubnetUsageRequest) String() string {
 func (*GetSubnetUsageRequest) ProtoMessage() {}
 
 func (x *GetSubnetUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[13]
+	mi := &file_admin_v1_subnet_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1629,7 @@ func (x *GetSubnetUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSubnetUsageRequest.ProtoReflect.Descriptor instead.
 func (*GetSubnetUsageRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetSubnetUsageRequest) GetPrefix() string {
@@ -1561,7 +1652,7 @@ type GetSubnetUsageResponse struct {
 
 func (x *GetSubnetUsageResponse) Reset() {
 	*x = GetSubnetUsageResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[14]
+	mi := &file_admin_v1_subnet_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1573,7 +1664,7 @@ func (x *GetSubnetUsageResponse) String() string {
 func (*GetSubnetUsageResponse) ProtoMessage() {}
 
 func (x *GetSubnetUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[14]
+	mi := &file_admin_v1_subnet_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1586,7 +1677,7 @@ func (x *GetSubnetUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSubnetUsageResponse.ProtoReflect.Descriptor instead.
 func (*GetSubnetUsageResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{14}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GetSubnetUsageResponse) GetSeries() []*UsageSeries {
@@ -1618,7 +1709,7 @@ type UsageSeries struct {
 
 func (x *UsageSeries) Reset() {
 	*x = UsageSeries{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[15]
+	mi := &file_admin_v1_subnet_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1721,7 @@ func (x *UsageSeries) String() string {
 func (*UsageSeries) ProtoMessage() {}
 
 func (x *UsageSeries) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[15]
+	mi := &file_admin_v1_subnet_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1734,7 @@ func (x *UsageSeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageSeries.ProtoReflect.Descriptor instead.
 func (*UsageSeries) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{15}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UsageSeries) GetPool() string {
@@ -1678,7 +1769,7 @@ type UsageSample struct {
 
 func (x *UsageSample) Reset() {
 	*x = UsageSample{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[16]
+	mi := &file_admin_v1_subnet_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1781,7 @@ func (x *UsageSample) String() string {
 func (*UsageSample) ProtoMessage() {}
 
 func (x *UsageSample) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[16]
+	mi := &file_admin_v1_subnet_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1794,7 @@ func (x *UsageSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageSample.ProtoReflect.Descriptor instead.
 func (*UsageSample) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{16}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UsageSample) GetTime() *timestamppb.Timestamp {
@@ -1736,8 +1827,9 @@ type DraftSubnetRequest struct {
 	// name and note have the same meaning as in Subnet.
 	Name string `protobuf:"bytes,7,opt,name=name,proto3" json:"name,omitempty"`
 	Note string `protobuf:"bytes,8,opt,name=note,proto3" json:"note,omitempty"`
-	// update_mask lists the fields to change in an existing subnet. All fields except prefix and pools are
-	// allowed. An empty value removes the setting. Without a mask, a new subnet is added.
+	// update_mask lists the fields to change in an existing subnet. An empty value removes the setting. With
+	// pools in the mask, each range replaces that of the pool which it overlaps, and the pool keeps its
+	// settings. Without a mask, a new subnet is added.
 	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,9,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	// options holds the DHCP options to set, by name or code. Other options stay unchanged, so update_mask does
 	// not have to list this field. An empty value removes the option. A value that begins with a bracket or a
@@ -1751,14 +1843,25 @@ type DraftSubnetRequest struct {
 	// case max stays unchanged if it would conflict with the longer default of a pool, class or reservation.
 	SingleLeaseTime bool `protobuf:"varint,12,opt,name=single_lease_time,json=singleLeaseTime,proto3" json:"single_lease_time,omitempty"`
 	// exclude lists the addresses, ranges and prefixes that the pools never assign. It replaces the whole list.
-	Exclude       []string `protobuf:"bytes,13,rep,name=exclude,proto3" json:"exclude,omitempty"`
+	Exclude []string `protobuf:"bytes,13,rep,name=exclude,proto3" json:"exclude,omitempty"`
+	// add_pools and delete_pools list the ranges of pools to add to an existing subnet, and to remove from it.
+	// update_mask must be set, but does not have to list these fields.
+	AddPools    []string `protobuf:"bytes,14,rep,name=add_pools,json=addPools,proto3" json:"add_pools,omitempty"`
+	DeletePools []string `protobuf:"bytes,15,rep,name=delete_pools,json=deletePools,proto3" json:"delete_pools,omitempty"`
+	// like is the prefix or the name of a subnet of the same length, which a new subnet copies. The pools,
+	// exclusions, routers and relay agents inside the model move to the new prefix. The copy lacks the name,
+	// the note, reservations, interfaces, server addresses and pools of prefixes. The other fields of this
+	// request take precedence.
+	Like string `protobuf:"bytes,16,opt,name=like,proto3" json:"like,omitempty"`
+	// part is the existing part that gets a new subnet. Default: the part of like, or else the main text.
+	Part          string `protobuf:"bytes,17,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DraftSubnetRequest) Reset() {
 	*x = DraftSubnetRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[17]
+	mi := &file_admin_v1_subnet_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1770,7 +1873,7 @@ func (x *DraftSubnetRequest) String() string {
 func (*DraftSubnetRequest) ProtoMessage() {}
 
 func (x *DraftSubnetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[17]
+	mi := &file_admin_v1_subnet_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1783,7 +1886,7 @@ func (x *DraftSubnetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DraftSubnetRequest.ProtoReflect.Descriptor instead.
 func (*DraftSubnetRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{17}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DraftSubnetRequest) GetPrefix() string {
@@ -1877,6 +1980,34 @@ func (x *DraftSubnetRequest) GetExclude() []string {
 	return nil
 }
 
+func (x *DraftSubnetRequest) GetAddPools() []string {
+	if x != nil {
+		return x.AddPools
+	}
+	return nil
+}
+
+func (x *DraftSubnetRequest) GetDeletePools() []string {
+	if x != nil {
+		return x.DeletePools
+	}
+	return nil
+}
+
+func (x *DraftSubnetRequest) GetLike() string {
+	if x != nil {
+		return x.Like
+	}
+	return ""
+}
+
+func (x *DraftSubnetRequest) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
 type DraftSubnetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// source is the new text, with a first line that names the revision. revision is the current revision, on
@@ -1889,7 +2020,7 @@ type DraftSubnetResponse struct {
 
 func (x *DraftSubnetResponse) Reset() {
 	*x = DraftSubnetResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[18]
+	mi := &file_admin_v1_subnet_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +2032,7 @@ func (x *DraftSubnetResponse) String() string {
 func (*DraftSubnetResponse) ProtoMessage() {}
 
 func (x *DraftSubnetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[18]
+	mi := &file_admin_v1_subnet_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +2045,7 @@ func (x *DraftSubnetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DraftSubnetResponse.ProtoReflect.Descriptor instead.
 func (*DraftSubnetResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{18}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DraftSubnetResponse) GetSource() string {
@@ -1957,7 +2088,7 @@ type DraftPoolRequest struct {
 
 func (x *DraftPoolRequest) Reset() {
 	*x = DraftPoolRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[19]
+	mi := &file_admin_v1_subnet_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2100,7 @@ func (x *DraftPoolRequest) String() string {
 func (*DraftPoolRequest) ProtoMessage() {}
 
 func (x *DraftPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[19]
+	mi := &file_admin_v1_subnet_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2113,7 @@ func (x *DraftPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DraftPoolRequest.ProtoReflect.Descriptor instead.
 func (*DraftPoolRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{19}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DraftPoolRequest) GetPrefix() string {
@@ -2059,7 +2190,7 @@ type DraftPoolResponse struct {
 
 func (x *DraftPoolResponse) Reset() {
 	*x = DraftPoolResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[20]
+	mi := &file_admin_v1_subnet_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2202,7 @@ func (x *DraftPoolResponse) String() string {
 func (*DraftPoolResponse) ProtoMessage() {}
 
 func (x *DraftPoolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[20]
+	mi := &file_admin_v1_subnet_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2215,7 @@ func (x *DraftPoolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DraftPoolResponse.ProtoReflect.Descriptor instead.
 func (*DraftPoolResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{20}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DraftPoolResponse) GetSource() string {
@@ -2113,7 +2244,7 @@ type DraftOptionsRequest struct {
 
 func (x *DraftOptionsRequest) Reset() {
 	*x = DraftOptionsRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[21]
+	mi := &file_admin_v1_subnet_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2125,7 +2256,7 @@ func (x *DraftOptionsRequest) String() string {
 func (*DraftOptionsRequest) ProtoMessage() {}
 
 func (x *DraftOptionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[21]
+	mi := &file_admin_v1_subnet_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2138,7 +2269,7 @@ func (x *DraftOptionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DraftOptionsRequest.ProtoReflect.Descriptor instead.
 func (*DraftOptionsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{21}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DraftOptionsRequest) GetOptions() map[string]string {
@@ -2166,7 +2297,7 @@ type DraftOptionsResponse struct {
 
 func (x *DraftOptionsResponse) Reset() {
 	*x = DraftOptionsResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[22]
+	mi := &file_admin_v1_subnet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2178,7 +2309,7 @@ func (x *DraftOptionsResponse) String() string {
 func (*DraftOptionsResponse) ProtoMessage() {}
 
 func (x *DraftOptionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[22]
+	mi := &file_admin_v1_subnet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2191,7 +2322,7 @@ func (x *DraftOptionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DraftOptionsResponse.ProtoReflect.Descriptor instead.
 func (*DraftOptionsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{22}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DraftOptionsResponse) GetSource() string {
@@ -2217,14 +2348,16 @@ type ListOptionsRequest struct {
 	Pool string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
 	// global, if true, returns the option values that are set at the top level of the configuration. The field
 	// prefix then only selects the IP version.
-	Global        bool `protobuf:"varint,3,opt,name=global,proto3" json:"global,omitempty"`
+	Global bool `protobuf:"varint,3,opt,name=global,proto3" json:"global,omitempty"`
+	// part is the part from which a subnet that is not configured would inherit. Default: the main text.
+	Part          string `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListOptionsRequest) Reset() {
 	*x = ListOptionsRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[23]
+	mi := &file_admin_v1_subnet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2369,7 @@ func (x *ListOptionsRequest) String() string {
 func (*ListOptionsRequest) ProtoMessage() {}
 
 func (x *ListOptionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[23]
+	mi := &file_admin_v1_subnet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2382,7 @@ func (x *ListOptionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOptionsRequest.ProtoReflect.Descriptor instead.
 func (*ListOptionsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{23}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListOptionsRequest) GetPrefix() string {
@@ -2273,6 +2406,13 @@ func (x *ListOptionsRequest) GetGlobal() bool {
 	return false
 }
 
+func (x *ListOptionsRequest) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
 type ListOptionsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Options []*SettableOption      `protobuf:"bytes,1,rep,name=options,proto3" json:"options,omitempty"`
@@ -2285,7 +2425,7 @@ type ListOptionsResponse struct {
 
 func (x *ListOptionsResponse) Reset() {
 	*x = ListOptionsResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[24]
+	mi := &file_admin_v1_subnet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2297,7 +2437,7 @@ func (x *ListOptionsResponse) String() string {
 func (*ListOptionsResponse) ProtoMessage() {}
 
 func (x *ListOptionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[24]
+	mi := &file_admin_v1_subnet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2310,7 +2450,7 @@ func (x *ListOptionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOptionsResponse.ProtoReflect.Descriptor instead.
 func (*ListOptionsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{24}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListOptionsResponse) GetOptions() []*SettableOption {
@@ -2347,7 +2487,7 @@ type SettableOption struct {
 
 func (x *SettableOption) Reset() {
 	*x = SettableOption{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[25]
+	mi := &file_admin_v1_subnet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2499,7 @@ func (x *SettableOption) String() string {
 func (*SettableOption) ProtoMessage() {}
 
 func (x *SettableOption) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[25]
+	mi := &file_admin_v1_subnet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2512,7 @@ func (x *SettableOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettableOption.ProtoReflect.Descriptor instead.
 func (*SettableOption) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{25}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SettableOption) GetCode() uint32 {
@@ -2437,7 +2577,7 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x05pools\x18\x03 \x03(\tR\x05pools\x12\x1e\n" +
 	"\n" +
 	"recovering\x18F \x01(\bR\n" +
-	"recovering\"\xa5\a\n" +
+	"recovering\"\xe4\a\n" +
 	"\x06Subnet\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12%\n" +
 	"\x0eshared_network\x18\x02 \x01(\tR\rsharedNetwork\x12,\n" +
@@ -2470,11 +2610,17 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\vbound_count\x18\x1b \x01(\x04R\n" +
 	"boundCount\x12\x18\n" +
 	"\aexclude\x18\x1c \x03(\tR\aexclude\x12;\n" +
-	"\toverrides\x18\x1d \x03(\v2\x1d.port67.admin.v1.SettingValueR\toverrides\"\xa3\x01\n" +
+	"\toverrides\x18\x1d \x03(\v2\x1d.port67.admin.v1.SettingValueR\toverrides\x12\x12\n" +
+	"\x04part\x18\x1e \x01(\tR\x04part\x12)\n" +
+	"\x04peak\x18\x1f \x01(\v2\x15.port67.admin.v1.PeakR\x04peak\"\x81\x01\n" +
+	"\x04Peak\x12\x12\n" +
+	"\x04used\x18\x01 \x01(\x04R\x04used\x12.\n" +
+	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x125\n" +
+	"\bobserved\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\bobserved\"\xa3\x01\n" +
 	"\bForecast\x12,\n" +
 	"\x05trend\x18\x01 \x01(\x0e2\x16.port67.admin.v1.TrendR\x05trend\x122\n" +
 	"\afull_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\x125\n" +
-	"\bobserved\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\bobserved\"\xb3\x02\n" +
+	"\bobserved\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\bobserved\"\xde\x02\n" +
 	"\x04Pool\x12\x14\n" +
 	"\x05range\x18\x01 \x01(\tR\x05range\x12\x18\n" +
 	"\aclasses\x18\x02 \x03(\tR\aclasses\x12,\n" +
@@ -2487,7 +2633,8 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x04name\x18\t \x01(\tR\x04name\x12\x12\n" +
 	"\x04note\x18\n" +
 	" \x01(\tR\x04note\x12\x16\n" +
-	"\x06closed\x18\v \x01(\tR\x06closed\"\x88\v\n" +
+	"\x06closed\x18\v \x01(\tR\x06closed\x12)\n" +
+	"\x04peak\x18\f \x01(\v2\x15.port67.admin.v1.PeakR\x04peak\"\x88\v\n" +
 	"\x11EffectiveSettings\x12>\n" +
 	"\rlease_default\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\fleaseDefault\x126\n" +
 	"\tlease_min\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bleaseMin\x126\n" +
@@ -2573,7 +2720,7 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\asamples\x18\x03 \x03(\v2\x1c.port67.admin.v1.UsageSampleR\asamples\"Q\n" +
 	"\vUsageSample\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
-	"\x04used\x18\x02 \x01(\x04R\x04used\"\xff\x03\n" +
+	"\x04used\x18\x02 \x01(\x04R\x04used\"\xe7\x04\n" +
 	"\x12DraftSubnetRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05pools\x18\x02 \x03(\tR\x05pools\x12\x18\n" +
@@ -2591,7 +2738,11 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	" \x03(\v20.port67.admin.v1.DraftSubnetRequest.OptionsEntryR\aoptions\x12\x16\n" +
 	"\x06delete\x18\v \x01(\bR\x06delete\x12*\n" +
 	"\x11single_lease_time\x18\f \x01(\bR\x0fsingleLeaseTime\x12\x18\n" +
-	"\aexclude\x18\r \x03(\tR\aexclude\x1a:\n" +
+	"\aexclude\x18\r \x03(\tR\aexclude\x12\x1b\n" +
+	"\tadd_pools\x18\x0e \x03(\tR\baddPools\x12!\n" +
+	"\fdelete_pools\x18\x0f \x03(\tR\vdeletePools\x12\x12\n" +
+	"\x04like\x18\x10 \x01(\tR\x04like\x12\x12\n" +
+	"\x04part\x18\x11 \x01(\tR\x04part\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"I\n" +
@@ -2623,11 +2774,12 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"J\n" +
 	"\x14DraftOptionsResponse\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"X\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"l\n" +
 	"\x12ListOptionsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
-	"\x06global\x18\x03 \x01(\bR\x06global\"\x92\x01\n" +
+	"\x06global\x18\x03 \x01(\bR\x06global\x12\x12\n" +
+	"\x04part\x18\x04 \x01(\tR\x04part\"\x92\x01\n" +
 	"\x13ListOptionsResponse\x129\n" +
 	"\aoptions\x18\x01 \x03(\v2\x1f.port67.admin.v1.SettableOptionR\aoptions\x12@\n" +
 	"\tinherited\x18Z \x01(\v2\".port67.admin.v1.EffectiveSettingsR\tinherited\"\x92\x01\n" +
@@ -2667,94 +2819,99 @@ func file_admin_v1_subnet_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_subnet_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admin_v1_subnet_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_admin_v1_subnet_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_admin_v1_subnet_proto_goTypes = []any{
 	(Trend)(0),                     // 0: port67.admin.v1.Trend
 	(*Usage)(nil),                  // 1: port67.admin.v1.Usage
 	(*Shortage)(nil),               // 2: port67.admin.v1.Shortage
 	(*Subnet)(nil),                 // 3: port67.admin.v1.Subnet
-	(*Forecast)(nil),               // 4: port67.admin.v1.Forecast
-	(*Pool)(nil),                   // 5: port67.admin.v1.Pool
-	(*EffectiveSettings)(nil),      // 6: port67.admin.v1.EffectiveSettings
-	(*SettingValue)(nil),           // 7: port67.admin.v1.SettingValue
-	(*BOOTPSettings)(nil),          // 8: port67.admin.v1.BOOTPSettings
-	(*Option)(nil),                 // 9: port67.admin.v1.Option
-	(*ListSubnetsRequest)(nil),     // 10: port67.admin.v1.ListSubnetsRequest
-	(*ListSubnetsResponse)(nil),    // 11: port67.admin.v1.ListSubnetsResponse
-	(*GetSubnetRequest)(nil),       // 12: port67.admin.v1.GetSubnetRequest
-	(*GetSubnetResponse)(nil),      // 13: port67.admin.v1.GetSubnetResponse
-	(*GetSubnetUsageRequest)(nil),  // 14: port67.admin.v1.GetSubnetUsageRequest
-	(*GetSubnetUsageResponse)(nil), // 15: port67.admin.v1.GetSubnetUsageResponse
-	(*UsageSeries)(nil),            // 16: port67.admin.v1.UsageSeries
-	(*UsageSample)(nil),            // 17: port67.admin.v1.UsageSample
-	(*DraftSubnetRequest)(nil),     // 18: port67.admin.v1.DraftSubnetRequest
-	(*DraftSubnetResponse)(nil),    // 19: port67.admin.v1.DraftSubnetResponse
-	(*DraftPoolRequest)(nil),       // 20: port67.admin.v1.DraftPoolRequest
-	(*DraftPoolResponse)(nil),      // 21: port67.admin.v1.DraftPoolResponse
-	(*DraftOptionsRequest)(nil),    // 22: port67.admin.v1.DraftOptionsRequest
-	(*DraftOptionsResponse)(nil),   // 23: port67.admin.v1.DraftOptionsResponse
-	(*ListOptionsRequest)(nil),     // 24: port67.admin.v1.ListOptionsRequest
-	(*ListOptionsResponse)(nil),    // 25: port67.admin.v1.ListOptionsResponse
-	(*SettableOption)(nil),         // 26: port67.admin.v1.SettableOption
-	nil,                            // 27: port67.admin.v1.DraftSubnetRequest.OptionsEntry
-	nil,                            // 28: port67.admin.v1.DraftPoolRequest.OptionsEntry
-	nil,                            // 29: port67.admin.v1.DraftOptionsRequest.OptionsEntry
-	(*durationpb.Duration)(nil),    // 30: google.protobuf.Duration
+	(*Peak)(nil),                   // 4: port67.admin.v1.Peak
+	(*Forecast)(nil),               // 5: port67.admin.v1.Forecast
+	(*Pool)(nil),                   // 6: port67.admin.v1.Pool
+	(*EffectiveSettings)(nil),      // 7: port67.admin.v1.EffectiveSettings
+	(*SettingValue)(nil),           // 8: port67.admin.v1.SettingValue
+	(*BOOTPSettings)(nil),          // 9: port67.admin.v1.BOOTPSettings
+	(*Option)(nil),                 // 10: port67.admin.v1.Option
+	(*ListSubnetsRequest)(nil),     // 11: port67.admin.v1.ListSubnetsRequest
+	(*ListSubnetsResponse)(nil),    // 12: port67.admin.v1.ListSubnetsResponse
+	(*GetSubnetRequest)(nil),       // 13: port67.admin.v1.GetSubnetRequest
+	(*GetSubnetResponse)(nil),      // 14: port67.admin.v1.GetSubnetResponse
+	(*GetSubnetUsageRequest)(nil),  // 15: port67.admin.v1.GetSubnetUsageRequest
+	(*GetSubnetUsageResponse)(nil), // 16: port67.admin.v1.GetSubnetUsageResponse
+	(*UsageSeries)(nil),            // 17: port67.admin.v1.UsageSeries
+	(*UsageSample)(nil),            // 18: port67.admin.v1.UsageSample
+	(*DraftSubnetRequest)(nil),     // 19: port67.admin.v1.DraftSubnetRequest
+	(*DraftSubnetResponse)(nil),    // 20: port67.admin.v1.DraftSubnetResponse
+	(*DraftPoolRequest)(nil),       // 21: port67.admin.v1.DraftPoolRequest
+	(*DraftPoolResponse)(nil),      // 22: port67.admin.v1.DraftPoolResponse
+	(*DraftOptionsRequest)(nil),    // 23: port67.admin.v1.DraftOptionsRequest
+	(*DraftOptionsResponse)(nil),   // 24: port67.admin.v1.DraftOptionsResponse
+	(*ListOptionsRequest)(nil),     // 25: port67.admin.v1.ListOptionsRequest
+	(*ListOptionsResponse)(nil),    // 26: port67.admin.v1.ListOptionsResponse
+	(*SettableOption)(nil),         // 27: port67.admin.v1.SettableOption
+	nil,                            // 28: port67.admin.v1.DraftSubnetRequest.OptionsEntry
+	nil,                            // 29: port67.admin.v1.DraftPoolRequest.OptionsEntry
+	nil,                            // 30: port67.admin.v1.DraftOptionsRequest.OptionsEntry
 	(*timestamppb.Timestamp)(nil),  // 31: google.protobuf.Timestamp
-	(*fieldmaskpb.FieldMask)(nil),  // 32: google.protobuf.FieldMask
+	(*durationpb.Duration)(nil),    // 32: google.protobuf.Duration
+	(*fieldmaskpb.FieldMask)(nil),  // 33: google.protobuf.FieldMask
 }
 var file_admin_v1_subnet_proto_depIdxs = []int32{
 	1,  // 0: port67.admin.v1.Subnet.usage:type_name -> port67.admin.v1.Usage
-	5,  // 1: port67.admin.v1.Subnet.pools:type_name -> port67.admin.v1.Pool
-	6,  // 2: port67.admin.v1.Subnet.settings:type_name -> port67.admin.v1.EffectiveSettings
-	4,  // 3: port67.admin.v1.Subnet.forecast:type_name -> port67.admin.v1.Forecast
+	6,  // 1: port67.admin.v1.Subnet.pools:type_name -> port67.admin.v1.Pool
+	7,  // 2: port67.admin.v1.Subnet.settings:type_name -> port67.admin.v1.EffectiveSettings
+	5,  // 3: port67.admin.v1.Subnet.forecast:type_name -> port67.admin.v1.Forecast
 	2,  // 4: port67.admin.v1.Subnet.shortages:type_name -> port67.admin.v1.Shortage
-	7,  // 5: port67.admin.v1.Subnet.overrides:type_name -> port67.admin.v1.SettingValue
-	0,  // 6: port67.admin.v1.Forecast.trend:type_name -> port67.admin.v1.Trend
-	30, // 7: port67.admin.v1.Forecast.full_in:type_name -> google.protobuf.Duration
-	30, // 8: port67.admin.v1.Forecast.observed:type_name -> google.protobuf.Duration
-	1,  // 9: port67.admin.v1.Pool.usage:type_name -> port67.admin.v1.Usage
-	4,  // 10: port67.admin.v1.Pool.forecast:type_name -> port67.admin.v1.Forecast
-	30, // 11: port67.admin.v1.EffectiveSettings.lease_default:type_name -> google.protobuf.Duration
-	30, // 12: port67.admin.v1.EffectiveSettings.lease_min:type_name -> google.protobuf.Duration
-	30, // 13: port67.admin.v1.EffectiveSettings.lease_max:type_name -> google.protobuf.Duration
-	9,  // 14: port67.admin.v1.EffectiveSettings.options:type_name -> port67.admin.v1.Option
-	30, // 15: port67.admin.v1.EffectiveSettings.pressure_max:type_name -> google.protobuf.Duration
-	30, // 16: port67.admin.v1.EffectiveSettings.min_secs:type_name -> google.protobuf.Duration
-	8,  // 17: port67.admin.v1.EffectiveSettings.bootp:type_name -> port67.admin.v1.BOOTPSettings
-	7,  // 18: port67.admin.v1.EffectiveSettings.values:type_name -> port67.admin.v1.SettingValue
-	30, // 19: port67.admin.v1.BOOTPSettings.lease:type_name -> google.protobuf.Duration
-	3,  // 20: port67.admin.v1.ListSubnetsResponse.subnets:type_name -> port67.admin.v1.Subnet
-	3,  // 21: port67.admin.v1.GetSubnetResponse.subnet:type_name -> port67.admin.v1.Subnet
-	16, // 22: port67.admin.v1.GetSubnetUsageResponse.series:type_name -> port67.admin.v1.UsageSeries
-	17, // 23: port67.admin.v1.UsageSeries.samples:type_name -> port67.admin.v1.UsageSample
-	31, // 24: port67.admin.v1.UsageSample.time:type_name -> google.protobuf.Timestamp
-	32, // 25: port67.admin.v1.DraftSubnetRequest.update_mask:type_name -> google.protobuf.FieldMask
-	27, // 26: port67.admin.v1.DraftSubnetRequest.options:type_name -> port67.admin.v1.DraftSubnetRequest.OptionsEntry
-	32, // 27: port67.admin.v1.DraftPoolRequest.update_mask:type_name -> google.protobuf.FieldMask
-	28, // 28: port67.admin.v1.DraftPoolRequest.options:type_name -> port67.admin.v1.DraftPoolRequest.OptionsEntry
-	29, // 29: port67.admin.v1.DraftOptionsRequest.options:type_name -> port67.admin.v1.DraftOptionsRequest.OptionsEntry
-	26, // 30: port67.admin.v1.ListOptionsResponse.options:type_name -> port67.admin.v1.SettableOption
-	6,  // 31: port67.admin.v1.ListOptionsResponse.inherited:type_name -> port67.admin.v1.EffectiveSettings
-	10, // 32: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
-	12, // 33: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
-	14, // 34: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
-	18, // 35: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
-	20, // 36: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
-	22, // 37: port67.admin.v1.SubnetService.DraftOptions:input_type -> port67.admin.v1.DraftOptionsRequest
-	24, // 38: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
-	11, // 39: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
-	13, // 40: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
-	15, // 41: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
-	19, // 42: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
-	21, // 43: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
-	23, // 44: port67.admin.v1.SubnetService.DraftOptions:output_type -> port67.admin.v1.DraftOptionsResponse
-	25, // 45: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
-	39, // [39:46] is the sub-list for method output_type
-	32, // [32:39] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	8,  // 5: port67.admin.v1.Subnet.overrides:type_name -> port67.admin.v1.SettingValue
+	4,  // 6: port67.admin.v1.Subnet.peak:type_name -> port67.admin.v1.Peak
+	31, // 7: port67.admin.v1.Peak.time:type_name -> google.protobuf.Timestamp
+	32, // 8: port67.admin.v1.Peak.observed:type_name -> google.protobuf.Duration
+	0,  // 9: port67.admin.v1.Forecast.trend:type_name -> port67.admin.v1.Trend
+	32, // 10: port67.admin.v1.Forecast.full_in:type_name -> google.protobuf.Duration
+	32, // 11: port67.admin.v1.Forecast.observed:type_name -> google.protobuf.Duration
+	1,  // 12: port67.admin.v1.Pool.usage:type_name -> port67.admin.v1.Usage
+	5,  // 13: port67.admin.v1.Pool.forecast:type_name -> port67.admin.v1.Forecast
+	4,  // 14: port67.admin.v1.Pool.peak:type_name -> port67.admin.v1.Peak
+	32, // 15: port67.admin.v1.EffectiveSettings.lease_default:type_name -> google.protobuf.Duration
+	32, // 16: port67.admin.v1.EffectiveSettings.lease_min:type_name -> google.protobuf.Duration
+	32, // 17: port67.admin.v1.EffectiveSettings.lease_max:type_name -> google.protobuf.Duration
+	10, // 18: port67.admin.v1.EffectiveSettings.options:type_name -> port67.admin.v1.Option
+	32, // 19: port67.admin.v1.EffectiveSettings.pressure_max:type_name -> google.protobuf.Duration
+	32, // 20: port67.admin.v1.EffectiveSettings.min_secs:type_name -> google.protobuf.Duration
+	9,  // 21: port67.admin.v1.EffectiveSettings.bootp:type_name -> port67.admin.v1.BOOTPSettings
+	8,  // 22: port67.admin.v1.EffectiveSettings.values:type_name -> port67.admin.v1.SettingValue
+	32, // 23: port67.admin.v1.BOOTPSettings.lease:type_name -> google.protobuf.Duration
+	3,  // 24: port67.admin.v1.ListSubnetsResponse.subnets:type_name -> port67.admin.v1.Subnet
+	3,  // 25: port67.admin.v1.GetSubnetResponse.subnet:type_name -> port67.admin.v1.Subnet
+	17, // 26: port67.admin.v1.GetSubnetUsageResponse.series:type_name -> port67.admin.v1.UsageSeries
+	18, // 27: port67.admin.v1.UsageSeries.samples:type_name -> port67.admin.v1.UsageSample
+	31, // 28: port67.admin.v1.UsageSample.time:type_name -> google.protobuf.Timestamp
+	33, // 29: port67.admin.v1.DraftSubnetRequest.update_mask:type_name -> google.protobuf.FieldMask
+	28, // 30: port67.admin.v1.DraftSubnetRequest.options:type_name -> port67.admin.v1.DraftSubnetRequest.OptionsEntry
+	33, // 31: port67.admin.v1.DraftPoolRequest.update_mask:type_name -> google.protobuf.FieldMask
+	29, // 32: port67.admin.v1.DraftPoolRequest.options:type_name -> port67.admin.v1.DraftPoolRequest.OptionsEntry
+	30, // 33: port67.admin.v1.DraftOptionsRequest.options:type_name -> port67.admin.v1.DraftOptionsRequest.OptionsEntry
+	27, // 34: port67.admin.v1.ListOptionsResponse.options:type_name -> port67.admin.v1.SettableOption
+	7,  // 35: port67.admin.v1.ListOptionsResponse.inherited:type_name -> port67.admin.v1.EffectiveSettings
+	11, // 36: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
+	13, // 37: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
+	15, // 38: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
+	19, // 39: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
+	21, // 40: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
+	23, // 41: port67.admin.v1.SubnetService.DraftOptions:input_type -> port67.admin.v1.DraftOptionsRequest
+	25, // 42: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
+	12, // 43: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
+	14, // 44: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
+	16, // 45: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
+	20, // 46: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
+	22, // 47: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
+	24, // 48: port67.admin.v1.SubnetService.DraftOptions:output_type -> port67.admin.v1.DraftOptionsResponse
+	26, // 49: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
+	43, // [43:50] is the sub-list for method output_type
+	36, // [36:43] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_subnet_proto_init() }
@@ -2768,7 +2925,7 @@ func file_admin_v1_subnet_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_subnet_proto_rawDesc), len(file_admin_v1_subnet_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -44,7 +44,7 @@ type SubnetServiceClient interface {
 	// GetSubnetUsage returns the usage history of a subnet and its pools since the answering node started, for
 	// at most one week.
 	GetSubnetUsage(ctx context.Context, in *GetSubnetUsageRequest, opts ...grpc.CallOption) (*GetSubnetUsageResponse, error)
-	// DraftSubnet returns the text of the current configuration with a subnet added, changed or deleted.
+	// DraftSubnet returns the current text of the subnet's part, with the subnet added, changed or deleted.
 	// Nothing changes until ApplyConfig applies the text. If the request is invalid, the error INVALID_ARGUMENT
 	// lists the problems of each field.
 	DraftSubnet(ctx context.Context, in *DraftSubnetRequest, opts ...grpc.CallOption) (*DraftSubnetResponse, error)
@@ -154,7 +154,7 @@ type SubnetServiceServer interface {
 	// GetSubnetUsage returns the usage history of a subnet and its pools since the answering node started, for
 	// at most one week.
 	GetSubnetUsage(context.Context, *GetSubnetUsageRequest) (*GetSubnetUsageResponse, error)
-	// DraftSubnet returns the text of the current configuration with a subnet added, changed or deleted.
+	// DraftSubnet returns the current text of the subnet's part, with the subnet added, changed or deleted.
 	// Nothing changes until ApplyConfig applies the text. If the request is invalid, the error INVALID_ARGUMENT
 	// lists the problems of each field.
 	DraftSubnet(context.Context, *DraftSubnetRequest) (*DraftSubnetResponse, error)

@@ -1672,9 +1672,12 @@ type SetConfig struct {
 	Author  []byte `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
 	Comment []byte `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
 	Wall    int64  `protobuf:"varint,6,opt,name=wall,proto3" json:"wall,omitempty"`
-	// packed is set if config and source are compressed (RFC 1951), so that a large configuration reaches the
-	// followers in one call. Requires feature level 3.
-	Packed        bool `protobuf:"varint,7,opt,name=packed,proto3" json:"packed,omitempty"`
+	// packed is set if config and all texts are compressed (RFC 1951), so that a large configuration reaches
+	// the followers in one call. Requires feature level 3.
+	Packed bool `protobuf:"varint,7,opt,name=packed,proto3" json:"packed,omitempty"`
+	// parts and keeps_main require feature level 12.
+	Parts         []*PartText `protobuf:"bytes,8,rep,name=parts,proto3" json:"parts,omitempty"`
+	KeepsMain     bool        `protobuf:"varint,9,opt,name=keeps_main,json=keepsMain,proto3" json:"keeps_main,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1758,18 +1761,85 @@ func (x *SetConfig) GetPacked() bool {
 	return false
 }
 
+func (x *SetConfig) GetParts() []*PartText {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *SetConfig) GetKeepsMain() bool {
+	if x != nil {
+		return x.KeepsMain
+	}
+	return false
+}
+
+type PartText struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Part          []byte                 `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
+	Source        []byte                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartText) Reset() {
+	*x = PartText{}
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartText) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartText) ProtoMessage() {}
+
+func (x *PartText) ProtoReflect() protoreflect.Message {
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartText.ProtoReflect.Descriptor instead.
+func (*PartText) Descriptor() ([]byte, []int) {
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *PartText) GetPart() []byte {
+	if x != nil {
+		return x.Part
+	}
+	return nil
+}
+
+func (x *PartText) GetSource() []byte {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
 // NoteFile requires feature level 11.
 type NoteFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Author        []byte                 `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
 	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	Part          []byte                 `protobuf:"bytes,3,opt,name=part,proto3" json:"part,omitempty"` // requires feature level 12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NoteFile) Reset() {
 	*x = NoteFile{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +1851,7 @@ func (x *NoteFile) String() string {
 func (*NoteFile) ProtoMessage() {}
 
 func (x *NoteFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[11]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +1864,7 @@ func (x *NoteFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteFile.ProtoReflect.Descriptor instead.
 func (*NoteFile) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{11}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NoteFile) GetAuthor() []byte {
@@ -1811,6 +1881,13 @@ func (x *NoteFile) GetRevision() uint64 {
 	return 0
 }
 
+func (x *NoteFile) GetPart() []byte {
+	if x != nil {
+		return x.Part
+	}
+	return nil
+}
+
 // SetTicket requires feature level 11.
 type SetTicket struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1823,7 +1900,7 @@ type SetTicket struct {
 
 func (x *SetTicket) Reset() {
 	*x = SetTicket{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1835,7 +1912,7 @@ func (x *SetTicket) String() string {
 func (*SetTicket) ProtoMessage() {}
 
 func (x *SetTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[12]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1848,7 +1925,7 @@ func (x *SetTicket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTicket.ProtoReflect.Descriptor instead.
 func (*SetTicket) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{12}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SetTicket) GetTicket() []byte {
@@ -1888,7 +1965,7 @@ type DeleteLease struct {
 
 func (x *DeleteLease) Reset() {
 	*x = DeleteLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1900,7 +1977,7 @@ func (x *DeleteLease) String() string {
 func (*DeleteLease) ProtoMessage() {}
 
 func (x *DeleteLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[13]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1913,7 +1990,7 @@ func (x *DeleteLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLease.ProtoReflect.Descriptor instead.
 func (*DeleteLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{13}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeleteLease) GetAddr() []byte {
@@ -1976,7 +2053,7 @@ type ReleaseLease struct {
 
 func (x *ReleaseLease) Reset() {
 	*x = ReleaseLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2065,7 @@ func (x *ReleaseLease) String() string {
 func (*ReleaseLease) ProtoMessage() {}
 
 func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[14]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2078,7 @@ func (x *ReleaseLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLease.ProtoReflect.Descriptor instead.
 func (*ReleaseLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{14}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReleaseLease) GetAddr() []byte {
@@ -2040,7 +2117,7 @@ type TakeLease struct {
 
 func (x *TakeLease) Reset() {
 	*x = TakeLease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2129,7 @@ func (x *TakeLease) String() string {
 func (*TakeLease) ProtoMessage() {}
 
 func (x *TakeLease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[15]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2142,7 @@ func (x *TakeLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeLease.ProtoReflect.Descriptor instead.
 func (*TakeLease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{15}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TakeLease) GetClient() *Client {
@@ -2127,7 +2204,7 @@ type ClearDeclined struct {
 
 func (x *ClearDeclined) Reset() {
 	*x = ClearDeclined{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2216,7 @@ func (x *ClearDeclined) String() string {
 func (*ClearDeclined) ProtoMessage() {}
 
 func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[16]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2229,7 @@ func (x *ClearDeclined) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearDeclined.ProtoReflect.Descriptor instead.
 func (*ClearDeclined) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{16}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClearDeclined) GetAddr() []byte {
@@ -2179,7 +2256,7 @@ type AdvanceTime struct {
 
 func (x *AdvanceTime) Reset() {
 	*x = AdvanceTime{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2191,7 +2268,7 @@ func (x *AdvanceTime) String() string {
 func (*AdvanceTime) ProtoMessage() {}
 
 func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[17]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2204,7 +2281,7 @@ func (x *AdvanceTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTime.ProtoReflect.Descriptor instead.
 func (*AdvanceTime) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{17}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AdvanceTime) GetBy() uint32 {
@@ -2232,7 +2309,7 @@ type EndRecovery struct {
 
 func (x *EndRecovery) Reset() {
 	*x = EndRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2244,7 +2321,7 @@ func (x *EndRecovery) String() string {
 func (*EndRecovery) ProtoMessage() {}
 
 func (x *EndRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[18]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2257,7 +2334,7 @@ func (x *EndRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecovery.ProtoReflect.Descriptor instead.
 func (*EndRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{18}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EndRecovery) GetAuthor() []byte {
@@ -2292,7 +2369,7 @@ type BeginRecovery struct {
 
 func (x *BeginRecovery) Reset() {
 	*x = BeginRecovery{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2381,7 @@ func (x *BeginRecovery) String() string {
 func (*BeginRecovery) ProtoMessage() {}
 
 func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[19]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2394,7 @@ func (x *BeginRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRecovery.ProtoReflect.Descriptor instead.
 func (*BeginRecovery) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{19}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *BeginRecovery) GetTerm() uint64 {
@@ -2349,7 +2426,7 @@ type ForgetOldMembers struct {
 
 func (x *ForgetOldMembers) Reset() {
 	*x = ForgetOldMembers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2438,7 @@ func (x *ForgetOldMembers) String() string {
 func (*ForgetOldMembers) ProtoMessage() {}
 
 func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[20]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2451,7 @@ func (x *ForgetOldMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetOldMembers.ProtoReflect.Descriptor instead.
 func (*ForgetOldMembers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{20}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
 }
 
 type ConfirmRestore struct {
@@ -2387,7 +2464,7 @@ type ConfirmRestore struct {
 
 func (x *ConfirmRestore) Reset() {
 	*x = ConfirmRestore{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2399,7 +2476,7 @@ func (x *ConfirmRestore) String() string {
 func (*ConfirmRestore) ProtoMessage() {}
 
 func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[21]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2412,7 +2489,7 @@ func (x *ConfirmRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestore.ProtoReflect.Descriptor instead.
 func (*ConfirmRestore) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{21}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ConfirmRestore) GetCredentials() bool {
@@ -2438,7 +2515,7 @@ type EndWaits struct {
 
 func (x *EndWaits) Reset() {
 	*x = EndWaits{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2450,7 +2527,7 @@ func (x *EndWaits) String() string {
 func (*EndWaits) ProtoMessage() {}
 
 func (x *EndWaits) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[22]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2463,7 +2540,7 @@ func (x *EndWaits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndWaits.ProtoReflect.Descriptor instead.
 func (*EndWaits) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{22}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *EndWaits) GetThrough() uint64 {
@@ -2486,7 +2563,7 @@ type SetBuckets struct {
 
 func (x *SetBuckets) Reset() {
 	*x = SetBuckets{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2575,7 @@ func (x *SetBuckets) String() string {
 func (*SetBuckets) ProtoMessage() {}
 
 func (x *SetBuckets) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[23]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2588,7 @@ func (x *SetBuckets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBuckets.ProtoReflect.Descriptor instead.
 func (*SetBuckets) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{23}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetBuckets) GetEpoch() uint64 {
@@ -2547,7 +2624,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2559,7 +2636,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[24]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2572,7 +2649,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{24}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Found) GetClusterId() []byte {
@@ -2612,7 +2689,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2624,7 +2701,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[25]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2637,7 +2714,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{25}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -2657,7 +2734,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2669,7 +2746,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[26]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2682,7 +2759,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{26}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemoveNode) GetId() []byte {
@@ -2710,7 +2787,7 @@ type ReplaceNode struct {
 
 func (x *ReplaceNode) Reset() {
 	*x = ReplaceNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2722,7 +2799,7 @@ func (x *ReplaceNode) String() string {
 func (*ReplaceNode) ProtoMessage() {}
 
 func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[27]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2735,7 +2812,7 @@ func (x *ReplaceNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceNode.ProtoReflect.Descriptor instead.
 func (*ReplaceNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{27}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReplaceNode) GetOld() []byte {
@@ -2768,7 +2845,7 @@ type Conclude struct {
 
 func (x *Conclude) Reset() {
 	*x = Conclude{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2780,7 +2857,7 @@ func (x *Conclude) String() string {
 func (*Conclude) ProtoMessage() {}
 
 func (x *Conclude) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[28]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2793,7 +2870,7 @@ func (x *Conclude) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conclude.ProtoReflect.Descriptor instead.
 func (*Conclude) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{28}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Conclude) GetFailed() bool {
@@ -2815,7 +2892,7 @@ type ChangeAuthority struct {
 
 func (x *ChangeAuthority) Reset() {
 	*x = ChangeAuthority{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2827,7 +2904,7 @@ func (x *ChangeAuthority) String() string {
 func (*ChangeAuthority) ProtoMessage() {}
 
 func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[29]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2840,7 +2917,7 @@ func (x *ChangeAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAuthority.ProtoReflect.Descriptor instead.
 func (*ChangeAuthority) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{29}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ChangeAuthority) GetStep() uint32 {
@@ -2882,7 +2959,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +2971,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[30]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +2984,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{30}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DrainNode) GetId() []byte {
@@ -2942,7 +3019,7 @@ type AddToken struct {
 
 func (x *AddToken) Reset() {
 	*x = AddToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2954,7 +3031,7 @@ func (x *AddToken) String() string {
 func (*AddToken) ProtoMessage() {}
 
 func (x *AddToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[31]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2967,7 +3044,7 @@ func (x *AddToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddToken.ProtoReflect.Descriptor instead.
 func (*AddToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{31}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AddToken) GetHash() []byte {
@@ -3001,7 +3078,7 @@ type UseToken struct {
 
 func (x *UseToken) Reset() {
 	*x = UseToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3013,7 +3090,7 @@ func (x *UseToken) String() string {
 func (*UseToken) ProtoMessage() {}
 
 func (x *UseToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[32]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3026,7 +3103,7 @@ func (x *UseToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseToken.ProtoReflect.Descriptor instead.
 func (*UseToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{32}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UseToken) GetHash() []byte {
@@ -3052,7 +3129,7 @@ type SetLevel struct {
 
 func (x *SetLevel) Reset() {
 	*x = SetLevel{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3064,7 +3141,7 @@ func (x *SetLevel) String() string {
 func (*SetLevel) ProtoMessage() {}
 
 func (x *SetLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[33]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3077,7 +3154,7 @@ func (x *SetLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLevel.ProtoReflect.Descriptor instead.
 func (*SetLevel) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{33}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SetLevel) GetLevel() uint32 {
@@ -3099,7 +3176,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3111,7 +3188,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[34]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3124,7 +3201,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{34}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Checkpoint) GetIndex() uint64 {
@@ -3157,13 +3234,14 @@ type PutAccount struct {
 	Password      []byte                 `protobuf:"bytes,5,opt,name=password,proto3" json:"password,omitempty"`
 	Disabled      bool                   `protobuf:"varint,6,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	Version       uint64                 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"`
+	Parts         [][]byte               `protobuf:"bytes,8,rep,name=parts,proto3" json:"parts,omitempty"` // requires feature level 12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutAccount) Reset() {
 	*x = PutAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3253,7 @@ func (x *PutAccount) String() string {
 func (*PutAccount) ProtoMessage() {}
 
 func (x *PutAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[35]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3266,7 @@ func (x *PutAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAccount.ProtoReflect.Descriptor instead.
 func (*PutAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{35}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PutAccount) GetExpected() uint64 {
@@ -3240,6 +3318,13 @@ func (x *PutAccount) GetVersion() uint64 {
 	return 0
 }
 
+func (x *PutAccount) GetParts() [][]byte {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
 type Prefix struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Addr          []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
@@ -3250,7 +3335,7 @@ type Prefix struct {
 
 func (x *Prefix) Reset() {
 	*x = Prefix{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3262,7 +3347,7 @@ func (x *Prefix) String() string {
 func (*Prefix) ProtoMessage() {}
 
 func (x *Prefix) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[36]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3275,7 +3360,7 @@ func (x *Prefix) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prefix.ProtoReflect.Descriptor instead.
 func (*Prefix) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{36}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Prefix) GetAddr() []byte {
@@ -3301,7 +3386,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3398,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[37]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3411,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{37}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DeleteAccount) GetName() []byte {
@@ -3353,7 +3438,7 @@ type AddAPIToken struct {
 
 func (x *AddAPIToken) Reset() {
 	*x = AddAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3450,7 @@ func (x *AddAPIToken) String() string {
 func (*AddAPIToken) ProtoMessage() {}
 
 func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[38]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3463,7 @@ func (x *AddAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAPIToken.ProtoReflect.Descriptor instead.
 func (*AddAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{38}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AddAPIToken) GetHash() []byte {
@@ -3453,7 +3538,7 @@ type RevokeAPIToken struct {
 
 func (x *RevokeAPIToken) Reset() {
 	*x = RevokeAPIToken{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3550,7 @@ func (x *RevokeAPIToken) String() string {
 func (*RevokeAPIToken) ProtoMessage() {}
 
 func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[39]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3563,7 @@ func (x *RevokeAPIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAPIToken.ProtoReflect.Descriptor instead.
 func (*RevokeAPIToken) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{39}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RevokeAPIToken) GetHash() []byte {
@@ -3505,7 +3590,7 @@ type Audited struct {
 
 func (x *Audited) Reset() {
 	*x = Audited{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +3602,7 @@ func (x *Audited) String() string {
 func (*Audited) ProtoMessage() {}
 
 func (x *Audited) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[40]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +3615,7 @@ func (x *Audited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Audited.ProtoReflect.Descriptor instead.
 func (*Audited) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{40}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Audited) GetAuthor() []byte {
@@ -3606,7 +3691,7 @@ type LeadZones struct {
 
 func (x *LeadZones) Reset() {
 	*x = LeadZones{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3618,7 +3703,7 @@ func (x *LeadZones) String() string {
 func (*LeadZones) ProtoMessage() {}
 
 func (x *LeadZones) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[41]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3631,7 +3716,7 @@ func (x *LeadZones) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadZones.ProtoReflect.Descriptor instead.
 func (*LeadZones) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{41}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LeadZones) GetNode() []byte {
@@ -3652,7 +3737,7 @@ type NoteRecords struct {
 
 func (x *NoteRecords) Reset() {
 	*x = NoteRecords{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3664,7 +3749,7 @@ func (x *NoteRecords) String() string {
 func (*NoteRecords) ProtoMessage() {}
 
 func (x *NoteRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[42]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3677,7 +3762,7 @@ func (x *NoteRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRecords.ProtoReflect.Descriptor instead.
 func (*NoteRecords) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{42}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NoteRecords) GetTerm() uint64 {
@@ -3716,7 +3801,7 @@ type ZoneRecord struct {
 
 func (x *ZoneRecord) Reset() {
 	*x = ZoneRecord{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3728,7 +3813,7 @@ func (x *ZoneRecord) String() string {
 func (*ZoneRecord) ProtoMessage() {}
 
 func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[43]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3741,7 +3826,7 @@ func (x *ZoneRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneRecord.ProtoReflect.Descriptor instead.
 func (*ZoneRecord) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{43}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ZoneRecord) GetAddr() []byte {
@@ -3804,7 +3889,7 @@ type ZoneTrouble struct {
 
 func (x *ZoneTrouble) Reset() {
 	*x = ZoneTrouble{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3816,7 +3901,7 @@ func (x *ZoneTrouble) String() string {
 func (*ZoneTrouble) ProtoMessage() {}
 
 func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[44]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3829,7 +3914,7 @@ func (x *ZoneTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ZoneTrouble.ProtoReflect.Descriptor instead.
 func (*ZoneTrouble) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{44}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ZoneTrouble) GetZone() []byte {
@@ -3866,7 +3951,7 @@ type PutZoneKey struct {
 
 func (x *PutZoneKey) Reset() {
 	*x = PutZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3878,7 +3963,7 @@ func (x *PutZoneKey) String() string {
 func (*PutZoneKey) ProtoMessage() {}
 
 func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[45]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3891,7 +3976,7 @@ func (x *PutZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutZoneKey.ProtoReflect.Descriptor instead.
 func (*PutZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{45}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *PutZoneKey) GetName() []byte {
@@ -3938,7 +4023,7 @@ type DeleteZoneKey struct {
 
 func (x *DeleteZoneKey) Reset() {
 	*x = DeleteZoneKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3950,7 +4035,7 @@ func (x *DeleteZoneKey) String() string {
 func (*DeleteZoneKey) ProtoMessage() {}
 
 func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[46]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3963,7 +4048,7 @@ func (x *DeleteZoneKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteZoneKey.ProtoReflect.Descriptor instead.
 func (*DeleteZoneKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{46}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DeleteZoneKey) GetName() []byte {
@@ -3982,7 +4067,7 @@ type RetryNames struct {
 
 func (x *RetryNames) Reset() {
 	*x = RetryNames{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4079,7 @@ func (x *RetryNames) String() string {
 func (*RetryNames) ProtoMessage() {}
 
 func (x *RetryNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[47]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4092,7 @@ func (x *RetryNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNames.ProtoReflect.Descriptor instead.
 func (*RetryNames) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{47}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RetryNames) GetName() []byte {
@@ -4029,7 +4114,7 @@ type ChangeReservations struct {
 
 func (x *ChangeReservations) Reset() {
 	*x = ChangeReservations{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4041,7 +4126,7 @@ func (x *ChangeReservations) String() string {
 func (*ChangeReservations) ProtoMessage() {}
 
 func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[48]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4054,7 +4139,7 @@ func (x *ChangeReservations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeReservations.ProtoReflect.Descriptor instead.
 func (*ChangeReservations) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{48}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ChangeReservations) GetChanges() []*ReservationChange {
@@ -4083,7 +4168,7 @@ type ReservationChange struct {
 
 func (x *ReservationChange) Reset() {
 	*x = ReservationChange{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4095,7 +4180,7 @@ func (x *ReservationChange) String() string {
 func (*ReservationChange) ProtoMessage() {}
 
 func (x *ReservationChange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[49]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4108,7 +4193,7 @@ func (x *ReservationChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationChange.ProtoReflect.Descriptor instead.
 func (*ReservationChange) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{49}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReservationChange) GetRecord() []byte {
@@ -4157,7 +4242,7 @@ type NoteSource struct {
 
 func (x *NoteSource) Reset() {
 	*x = NoteSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4254,7 @@ func (x *NoteSource) String() string {
 func (*NoteSource) ProtoMessage() {}
 
 func (x *NoteSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[50]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4267,7 @@ func (x *NoteSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteSource.ProtoReflect.Descriptor instead.
 func (*NoteSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{50}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *NoteSource) GetName() []byte {
@@ -4258,7 +4343,7 @@ type PauseSource struct {
 
 func (x *PauseSource) Reset() {
 	*x = PauseSource{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4270,7 +4355,7 @@ func (x *PauseSource) String() string {
 func (*PauseSource) ProtoMessage() {}
 
 func (x *PauseSource) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[51]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4283,7 +4368,7 @@ func (x *PauseSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSource.ProtoReflect.Descriptor instead.
 func (*PauseSource) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{51}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PauseSource) GetName() []byte {
@@ -4312,7 +4397,7 @@ type PutSourceKey struct {
 
 func (x *PutSourceKey) Reset() {
 	*x = PutSourceKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4324,7 +4409,7 @@ func (x *PutSourceKey) String() string {
 func (*PutSourceKey) ProtoMessage() {}
 
 func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[52]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4337,7 +4422,7 @@ func (x *PutSourceKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSourceKey.ProtoReflect.Descriptor instead.
 func (*PutSourceKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{52}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PutSourceKey) GetName() []byte {
@@ -4376,13 +4461,14 @@ type NoteSync struct {
 	Every         uint32                 `protobuf:"varint,3,opt,name=every,proto3" json:"every,omitempty"`
 	Trial         bool                   `protobuf:"varint,4,opt,name=trial,proto3" json:"trial,omitempty"`
 	Forget        bool                   `protobuf:"varint,5,opt,name=forget,proto3" json:"forget,omitempty"`
+	Part          []byte                 `protobuf:"bytes,6,opt,name=part,proto3" json:"part,omitempty"` // requires feature level 12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NoteSync) Reset() {
 	*x = NoteSync{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4394,7 +4480,7 @@ func (x *NoteSync) String() string {
 func (*NoteSync) ProtoMessage() {}
 
 func (x *NoteSync) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[53]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4407,7 +4493,7 @@ func (x *NoteSync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteSync.ProtoReflect.Descriptor instead.
 func (*NoteSync) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{53}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *NoteSync) GetHost() []byte {
@@ -4445,6 +4531,13 @@ func (x *NoteSync) GetForget() bool {
 	return false
 }
 
+func (x *NoteSync) GetPart() []byte {
+	if x != nil {
+		return x.Part
+	}
+	return nil
+}
+
 // NoteReceivers and the next three commands manage event receivers. They require feature level 3.
 type NoteReceivers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4455,7 +4548,7 @@ type NoteReceivers struct {
 
 func (x *NoteReceivers) Reset() {
 	*x = NoteReceivers{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4467,7 +4560,7 @@ func (x *NoteReceivers) String() string {
 func (*NoteReceivers) ProtoMessage() {}
 
 func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[54]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4480,7 +4573,7 @@ func (x *NoteReceivers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteReceivers.ProtoReflect.Descriptor instead.
 func (*NoteReceivers) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{54}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *NoteReceivers) GetReceivers() []*Receiver {
@@ -4508,7 +4601,7 @@ type Receiver struct {
 
 func (x *Receiver) Reset() {
 	*x = Receiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4520,7 +4613,7 @@ func (x *Receiver) String() string {
 func (*Receiver) ProtoMessage() {}
 
 func (x *Receiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[55]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4533,7 +4626,7 @@ func (x *Receiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receiver.ProtoReflect.Descriptor instead.
 func (*Receiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{55}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Receiver) GetName() []byte {
@@ -4616,7 +4709,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4628,7 +4721,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[56]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4641,7 +4734,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{56}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Alarm) GetSubject() []byte {
@@ -4670,7 +4763,7 @@ type PutReceiverKey struct {
 
 func (x *PutReceiverKey) Reset() {
 	*x = PutReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4682,7 +4775,7 @@ func (x *PutReceiverKey) String() string {
 func (*PutReceiverKey) ProtoMessage() {}
 
 func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[57]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4695,7 +4788,7 @@ func (x *PutReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceiverKey.ProtoReflect.Descriptor instead.
 func (*PutReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{57}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PutReceiverKey) GetReceiver() []byte {
@@ -4735,7 +4828,7 @@ type DeleteReceiverKey struct {
 
 func (x *DeleteReceiverKey) Reset() {
 	*x = DeleteReceiverKey{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +4840,7 @@ func (x *DeleteReceiverKey) String() string {
 func (*DeleteReceiverKey) ProtoMessage() {}
 
 func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[58]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +4853,7 @@ func (x *DeleteReceiverKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReceiverKey.ProtoReflect.Descriptor instead.
 func (*DeleteReceiverKey) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{58}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DeleteReceiverKey) GetReceiver() []byte {
@@ -4779,7 +4872,7 @@ type ResumeReceiver struct {
 
 func (x *ResumeReceiver) Reset() {
 	*x = ResumeReceiver{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4791,7 +4884,7 @@ func (x *ResumeReceiver) String() string {
 func (*ResumeReceiver) ProtoMessage() {}
 
 func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[59]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4804,7 +4897,7 @@ func (x *ResumeReceiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReceiver.ProtoReflect.Descriptor instead.
 func (*ResumeReceiver) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{59}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ResumeReceiver) GetReceiver() []byte {
@@ -4825,7 +4918,7 @@ type Joint struct {
 
 func (x *Joint) Reset() {
 	*x = Joint{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +4930,7 @@ func (x *Joint) String() string {
 func (*Joint) ProtoMessage() {}
 
 func (x *Joint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[60]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +4943,7 @@ func (x *Joint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Joint.ProtoReflect.Descriptor instead.
 func (*Joint) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{60}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Joint) GetCommands() []*Command {
@@ -4882,7 +4975,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4894,7 +4987,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[61]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4907,7 +5000,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{61}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Node) GetId() []byte {
@@ -5027,7 +5120,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5039,7 +5132,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[62]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5052,7 +5145,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{62}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Result) GetRefusal() uint32 {
@@ -5128,7 +5221,7 @@ type ReservationResult struct {
 
 func (x *ReservationResult) Reset() {
 	*x = ReservationResult{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5140,7 +5233,7 @@ func (x *ReservationResult) String() string {
 func (*ReservationResult) ProtoMessage() {}
 
 func (x *ReservationResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[63]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5153,7 +5246,7 @@ func (x *ReservationResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReservationResult.ProtoReflect.Descriptor instead.
 func (*ReservationResult) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{63}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ReservationResult) GetNumber() uint64 {
@@ -5208,7 +5301,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[64]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5220,7 +5313,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftlog_v1_raftlog_proto_msgTypes[64]
+	mi := &file_raftlog_v1_raftlog_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5233,7 +5326,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{64}
+	return file_raftlog_v1_raftlog_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Lease) GetAddr() []byte {
@@ -5589,7 +5682,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\bConflict\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06chaddr\x18\x02 \x01(\fR\x06chaddr\"\x06\n" +
-	"\x04Tick\"\xc5\x01\n" +
+	"\x04Tick\"\x97\x02\n" +
 	"\tSetConfig\x12\x1a\n" +
 	"\bexpected\x18\x01 \x01(\x04R\bexpected\x12\x1b\n" +
 	"\x06config\x18\x02 \x01(\fH\x00R\x06config\x88\x01\x01\x12\x16\n" +
@@ -5597,11 +5690,18 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06author\x18\x04 \x01(\fR\x06author\x12\x18\n" +
 	"\acomment\x18\x05 \x01(\fR\acomment\x12\x12\n" +
 	"\x04wall\x18\x06 \x01(\x03R\x04wall\x12\x16\n" +
-	"\x06packed\x18\a \x01(\bR\x06packedB\t\n" +
-	"\a_config\">\n" +
+	"\x06packed\x18\a \x01(\bR\x06packed\x121\n" +
+	"\x05parts\x18\b \x03(\v2\x1b.port67.raftlog.v1.PartTextR\x05parts\x12\x1d\n" +
+	"\n" +
+	"keeps_main\x18\t \x01(\bR\tkeepsMainB\t\n" +
+	"\a_config\"6\n" +
+	"\bPartText\x12\x12\n" +
+	"\x04part\x18\x01 \x01(\fR\x04part\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\fR\x06source\"R\n" +
 	"\bNoteFile\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\fR\x06author\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"T\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
+	"\x04part\x18\x03 \x01(\fR\x04part\"T\n" +
 	"\tSetTicket\x12\x16\n" +
 	"\x06ticket\x18\x01 \x01(\fR\x06ticket\x12\x1b\n" +
 	"\ttook_over\x18\x02 \x01(\fR\btookOver\x12\x12\n" +
@@ -5693,7 +5793,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"Checkpoint\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12\x12\n" +
-	"\x04wall\x18\x03 \x01(\x03R\x04wall\"\xd7\x01\n" +
+	"\x04wall\x18\x03 \x01(\x03R\x04wall\"\xed\x01\n" +
 	"\n" +
 	"PutAccount\x12\x1a\n" +
 	"\bexpected\x18\x01 \x01(\x04R\bexpected\x12\x12\n" +
@@ -5702,7 +5802,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\asubnets\x18\x04 \x03(\v2\x19.port67.raftlog.v1.PrefixR\asubnets\x12\x1a\n" +
 	"\bpassword\x18\x05 \x01(\fR\bpassword\x12\x1a\n" +
 	"\bdisabled\x18\x06 \x01(\bR\bdisabled\x12\x18\n" +
-	"\aversion\x18\a \x01(\x04R\aversion\"0\n" +
+	"\aversion\x18\a \x01(\x04R\aversion\x12\x14\n" +
+	"\x05parts\x18\b \x03(\fR\x05parts\"0\n" +
 	"\x06Prefix\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\rR\x04bits\"#\n" +
@@ -5787,13 +5888,14 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\fR\x06origin\x12$\n" +
 	"\rauthorization\x18\x03 \x01(\fR\rauthorization\x12\x1c\n" +
-	"\tauthority\x18\x04 \x01(\fR\tauthority\"|\n" +
+	"\tauthority\x18\x04 \x01(\fR\tauthority\"\x90\x01\n" +
 	"\bNoteSync\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\fR\x04host\x12\x18\n" +
 	"\atrouble\x18\x02 \x01(\fR\atrouble\x12\x14\n" +
 	"\x05every\x18\x03 \x01(\rR\x05every\x12\x14\n" +
 	"\x05trial\x18\x04 \x01(\bR\x05trial\x12\x16\n" +
-	"\x06forget\x18\x05 \x01(\bR\x06forget\"J\n" +
+	"\x06forget\x18\x05 \x01(\bR\x06forget\x12\x12\n" +
+	"\x04part\x18\x06 \x01(\fR\x04part\"J\n" +
 	"\rNoteReceivers\x129\n" +
 	"\treceivers\x18\x01 \x03(\v2\x1b.port67.raftlog.v1.ReceiverR\treceivers\"\x95\x02\n" +
 	"\bReceiver\x12\x12\n" +
@@ -5903,7 +6005,7 @@ func file_raftlog_v1_raftlog_proto_rawDescGZIP() []byte {
 	return file_raftlog_v1_raftlog_proto_rawDescData
 }
 
-var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_raftlog_v1_raftlog_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Entry)(nil),              // 0: port67.raftlog.v1.Entry
 	(*Command)(nil),            // 1: port67.raftlog.v1.Command
@@ -5916,60 +6018,61 @@ var file_raftlog_v1_raftlog_proto_goTypes = []any{
 	(*Conflict)(nil),           // 8: port67.raftlog.v1.Conflict
 	(*Tick)(nil),               // 9: port67.raftlog.v1.Tick
 	(*SetConfig)(nil),          // 10: port67.raftlog.v1.SetConfig
-	(*NoteFile)(nil),           // 11: port67.raftlog.v1.NoteFile
-	(*SetTicket)(nil),          // 12: port67.raftlog.v1.SetTicket
-	(*DeleteLease)(nil),        // 13: port67.raftlog.v1.DeleteLease
-	(*ReleaseLease)(nil),       // 14: port67.raftlog.v1.ReleaseLease
-	(*TakeLease)(nil),          // 15: port67.raftlog.v1.TakeLease
-	(*ClearDeclined)(nil),      // 16: port67.raftlog.v1.ClearDeclined
-	(*AdvanceTime)(nil),        // 17: port67.raftlog.v1.AdvanceTime
-	(*EndRecovery)(nil),        // 18: port67.raftlog.v1.EndRecovery
-	(*BeginRecovery)(nil),      // 19: port67.raftlog.v1.BeginRecovery
-	(*ForgetOldMembers)(nil),   // 20: port67.raftlog.v1.ForgetOldMembers
-	(*ConfirmRestore)(nil),     // 21: port67.raftlog.v1.ConfirmRestore
-	(*EndWaits)(nil),           // 22: port67.raftlog.v1.EndWaits
-	(*SetBuckets)(nil),         // 23: port67.raftlog.v1.SetBuckets
-	(*Found)(nil),              // 24: port67.raftlog.v1.Found
-	(*PutNode)(nil),            // 25: port67.raftlog.v1.PutNode
-	(*RemoveNode)(nil),         // 26: port67.raftlog.v1.RemoveNode
-	(*ReplaceNode)(nil),        // 27: port67.raftlog.v1.ReplaceNode
-	(*Conclude)(nil),           // 28: port67.raftlog.v1.Conclude
-	(*ChangeAuthority)(nil),    // 29: port67.raftlog.v1.ChangeAuthority
-	(*DrainNode)(nil),          // 30: port67.raftlog.v1.DrainNode
-	(*AddToken)(nil),           // 31: port67.raftlog.v1.AddToken
-	(*UseToken)(nil),           // 32: port67.raftlog.v1.UseToken
-	(*SetLevel)(nil),           // 33: port67.raftlog.v1.SetLevel
-	(*Checkpoint)(nil),         // 34: port67.raftlog.v1.Checkpoint
-	(*PutAccount)(nil),         // 35: port67.raftlog.v1.PutAccount
-	(*Prefix)(nil),             // 36: port67.raftlog.v1.Prefix
-	(*DeleteAccount)(nil),      // 37: port67.raftlog.v1.DeleteAccount
-	(*AddAPIToken)(nil),        // 38: port67.raftlog.v1.AddAPIToken
-	(*RevokeAPIToken)(nil),     // 39: port67.raftlog.v1.RevokeAPIToken
-	(*Audited)(nil),            // 40: port67.raftlog.v1.Audited
-	(*LeadZones)(nil),          // 41: port67.raftlog.v1.LeadZones
-	(*NoteRecords)(nil),        // 42: port67.raftlog.v1.NoteRecords
-	(*ZoneRecord)(nil),         // 43: port67.raftlog.v1.ZoneRecord
-	(*ZoneTrouble)(nil),        // 44: port67.raftlog.v1.ZoneTrouble
-	(*PutZoneKey)(nil),         // 45: port67.raftlog.v1.PutZoneKey
-	(*DeleteZoneKey)(nil),      // 46: port67.raftlog.v1.DeleteZoneKey
-	(*RetryNames)(nil),         // 47: port67.raftlog.v1.RetryNames
-	(*ChangeReservations)(nil), // 48: port67.raftlog.v1.ChangeReservations
-	(*ReservationChange)(nil),  // 49: port67.raftlog.v1.ReservationChange
-	(*NoteSource)(nil),         // 50: port67.raftlog.v1.NoteSource
-	(*PauseSource)(nil),        // 51: port67.raftlog.v1.PauseSource
-	(*PutSourceKey)(nil),       // 52: port67.raftlog.v1.PutSourceKey
-	(*NoteSync)(nil),           // 53: port67.raftlog.v1.NoteSync
-	(*NoteReceivers)(nil),      // 54: port67.raftlog.v1.NoteReceivers
-	(*Receiver)(nil),           // 55: port67.raftlog.v1.Receiver
-	(*Alarm)(nil),              // 56: port67.raftlog.v1.Alarm
-	(*PutReceiverKey)(nil),     // 57: port67.raftlog.v1.PutReceiverKey
-	(*DeleteReceiverKey)(nil),  // 58: port67.raftlog.v1.DeleteReceiverKey
-	(*ResumeReceiver)(nil),     // 59: port67.raftlog.v1.ResumeReceiver
-	(*Joint)(nil),              // 60: port67.raftlog.v1.Joint
-	(*Node)(nil),               // 61: port67.raftlog.v1.Node
-	(*Result)(nil),             // 62: port67.raftlog.v1.Result
-	(*ReservationResult)(nil),  // 63: port67.raftlog.v1.ReservationResult
-	(*Lease)(nil),              // 64: port67.raftlog.v1.Lease
+	(*PartText)(nil),           // 11: port67.raftlog.v1.PartText
+	(*NoteFile)(nil),           // 12: port67.raftlog.v1.NoteFile
+	(*SetTicket)(nil),          // 13: port67.raftlog.v1.SetTicket
+	(*DeleteLease)(nil),        // 14: port67.raftlog.v1.DeleteLease
+	(*ReleaseLease)(nil),       // 15: port67.raftlog.v1.ReleaseLease
+	(*TakeLease)(nil),          // 16: port67.raftlog.v1.TakeLease
+	(*ClearDeclined)(nil),      // 17: port67.raftlog.v1.ClearDeclined
+	(*AdvanceTime)(nil),        // 18: port67.raftlog.v1.AdvanceTime
+	(*EndRecovery)(nil),        // 19: port67.raftlog.v1.EndRecovery
+	(*BeginRecovery)(nil),      // 20: port67.raftlog.v1.BeginRecovery
+	(*ForgetOldMembers)(nil),   // 21: port67.raftlog.v1.ForgetOldMembers
+	(*ConfirmRestore)(nil),     // 22: port67.raftlog.v1.ConfirmRestore
+	(*EndWaits)(nil),           // 23: port67.raftlog.v1.EndWaits
+	(*SetBuckets)(nil),         // 24: port67.raftlog.v1.SetBuckets
+	(*Found)(nil),              // 25: port67.raftlog.v1.Found
+	(*PutNode)(nil),            // 26: port67.raftlog.v1.PutNode
+	(*RemoveNode)(nil),         // 27: port67.raftlog.v1.RemoveNode
+	(*ReplaceNode)(nil),        // 28: port67.raftlog.v1.ReplaceNode
+	(*Conclude)(nil),           // 29: port67.raftlog.v1.Conclude
+	(*ChangeAuthority)(nil),    // 30: port67.raftlog.v1.ChangeAuthority
+	(*DrainNode)(nil),          // 31: port67.raftlog.v1.DrainNode
+	(*AddToken)(nil),           // 32: port67.raftlog.v1.AddToken
+	(*UseToken)(nil),           // 33: port67.raftlog.v1.UseToken
+	(*SetLevel)(nil),           // 34: port67.raftlog.v1.SetLevel
+	(*Checkpoint)(nil),         // 35: port67.raftlog.v1.Checkpoint
+	(*PutAccount)(nil),         // 36: port67.raftlog.v1.PutAccount
+	(*Prefix)(nil),             // 37: port67.raftlog.v1.Prefix
+	(*DeleteAccount)(nil),      // 38: port67.raftlog.v1.DeleteAccount
+	(*AddAPIToken)(nil),        // 39: port67.raftlog.v1.AddAPIToken
+	(*RevokeAPIToken)(nil),     // 40: port67.raftlog.v1.RevokeAPIToken
+	(*Audited)(nil),            // 41: port67.raftlog.v1.Audited
+	(*LeadZones)(nil),          // 42: port67.raftlog.v1.LeadZones
+	(*NoteRecords)(nil),        // 43: port67.raftlog.v1.NoteRecords
+	(*ZoneRecord)(nil),         // 44: port67.raftlog.v1.ZoneRecord
+	(*ZoneTrouble)(nil),        // 45: port67.raftlog.v1.ZoneTrouble
+	(*PutZoneKey)(nil),         // 46: port67.raftlog.v1.PutZoneKey
+	(*DeleteZoneKey)(nil),      // 47: port67.raftlog.v1.DeleteZoneKey
+	(*RetryNames)(nil),         // 48: port67.raftlog.v1.RetryNames
+	(*ChangeReservations)(nil), // 49: port67.raftlog.v1.ChangeReservations
+	(*ReservationChange)(nil),  // 50: port67.raftlog.v1.ReservationChange
+	(*NoteSource)(nil),         // 51: port67.raftlog.v1.NoteSource
+	(*PauseSource)(nil),        // 52: port67.raftlog.v1.PauseSource
+	(*PutSourceKey)(nil),       // 53: port67.raftlog.v1.PutSourceKey
+	(*NoteSync)(nil),           // 54: port67.raftlog.v1.NoteSync
+	(*NoteReceivers)(nil),      // 55: port67.raftlog.v1.NoteReceivers
+	(*Receiver)(nil),           // 56: port67.raftlog.v1.Receiver
+	(*Alarm)(nil),              // 57: port67.raftlog.v1.Alarm
+	(*PutReceiverKey)(nil),     // 58: port67.raftlog.v1.PutReceiverKey
+	(*DeleteReceiverKey)(nil),  // 59: port67.raftlog.v1.DeleteReceiverKey
+	(*ResumeReceiver)(nil),     // 60: port67.raftlog.v1.ResumeReceiver
+	(*Joint)(nil),              // 61: port67.raftlog.v1.Joint
+	(*Node)(nil),               // 62: port67.raftlog.v1.Node
+	(*Result)(nil),             // 63: port67.raftlog.v1.Result
+	(*ReservationResult)(nil),  // 64: port67.raftlog.v1.ReservationResult
+	(*Lease)(nil),              // 65: port67.raftlog.v1.Lease
 }
 var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	1,  // 0: port67.raftlog.v1.Entry.commands:type_name -> port67.raftlog.v1.Command
@@ -5980,74 +6083,75 @@ var file_raftlog_v1_raftlog_proto_depIdxs = []int32{
 	7,  // 5: port67.raftlog.v1.Command.decline:type_name -> port67.raftlog.v1.Decline
 	9,  // 6: port67.raftlog.v1.Command.tick:type_name -> port67.raftlog.v1.Tick
 	10, // 7: port67.raftlog.v1.Command.set_config:type_name -> port67.raftlog.v1.SetConfig
-	13, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
-	14, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
-	16, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
-	17, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
-	23, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
-	24, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
-	25, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
-	26, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
-	30, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
-	31, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
-	32, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
-	33, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
-	34, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
-	27, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
-	15, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
-	53, // 23: port67.raftlog.v1.Command.note_sync:type_name -> port67.raftlog.v1.NoteSync
+	14, // 8: port67.raftlog.v1.Command.delete_lease:type_name -> port67.raftlog.v1.DeleteLease
+	15, // 9: port67.raftlog.v1.Command.release_lease:type_name -> port67.raftlog.v1.ReleaseLease
+	17, // 10: port67.raftlog.v1.Command.clear_declined:type_name -> port67.raftlog.v1.ClearDeclined
+	18, // 11: port67.raftlog.v1.Command.advance_time:type_name -> port67.raftlog.v1.AdvanceTime
+	24, // 12: port67.raftlog.v1.Command.set_buckets:type_name -> port67.raftlog.v1.SetBuckets
+	25, // 13: port67.raftlog.v1.Command.found:type_name -> port67.raftlog.v1.Found
+	26, // 14: port67.raftlog.v1.Command.put_node:type_name -> port67.raftlog.v1.PutNode
+	27, // 15: port67.raftlog.v1.Command.remove_node:type_name -> port67.raftlog.v1.RemoveNode
+	31, // 16: port67.raftlog.v1.Command.drain_node:type_name -> port67.raftlog.v1.DrainNode
+	32, // 17: port67.raftlog.v1.Command.add_token:type_name -> port67.raftlog.v1.AddToken
+	33, // 18: port67.raftlog.v1.Command.use_token:type_name -> port67.raftlog.v1.UseToken
+	34, // 19: port67.raftlog.v1.Command.set_level:type_name -> port67.raftlog.v1.SetLevel
+	35, // 20: port67.raftlog.v1.Command.checkpoint:type_name -> port67.raftlog.v1.Checkpoint
+	28, // 21: port67.raftlog.v1.Command.replace_node:type_name -> port67.raftlog.v1.ReplaceNode
+	16, // 22: port67.raftlog.v1.Command.take_lease:type_name -> port67.raftlog.v1.TakeLease
+	54, // 23: port67.raftlog.v1.Command.note_sync:type_name -> port67.raftlog.v1.NoteSync
 	8,  // 24: port67.raftlog.v1.Command.conflict:type_name -> port67.raftlog.v1.Conflict
-	18, // 25: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
-	35, // 26: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
-	37, // 27: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
-	38, // 28: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
-	39, // 29: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
-	40, // 30: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
-	60, // 31: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
-	41, // 32: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
-	42, // 33: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
-	45, // 34: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
-	46, // 35: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
-	47, // 36: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
-	48, // 37: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
-	54, // 38: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
-	57, // 39: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
-	58, // 40: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
-	59, // 41: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
-	28, // 42: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
-	29, // 43: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
-	19, // 44: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
-	20, // 45: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
-	22, // 46: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
-	21, // 47: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
-	12, // 48: port67.raftlog.v1.Command.set_ticket:type_name -> port67.raftlog.v1.SetTicket
-	50, // 49: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
-	51, // 50: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
-	52, // 51: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
-	11, // 52: port67.raftlog.v1.Command.note_file:type_name -> port67.raftlog.v1.NoteFile
+	19, // 25: port67.raftlog.v1.Command.end_recovery:type_name -> port67.raftlog.v1.EndRecovery
+	36, // 26: port67.raftlog.v1.Command.put_account:type_name -> port67.raftlog.v1.PutAccount
+	38, // 27: port67.raftlog.v1.Command.delete_account:type_name -> port67.raftlog.v1.DeleteAccount
+	39, // 28: port67.raftlog.v1.Command.add_api_token:type_name -> port67.raftlog.v1.AddAPIToken
+	40, // 29: port67.raftlog.v1.Command.revoke_api_token:type_name -> port67.raftlog.v1.RevokeAPIToken
+	41, // 30: port67.raftlog.v1.Command.audited:type_name -> port67.raftlog.v1.Audited
+	61, // 31: port67.raftlog.v1.Command.joint:type_name -> port67.raftlog.v1.Joint
+	42, // 32: port67.raftlog.v1.Command.lead_zones:type_name -> port67.raftlog.v1.LeadZones
+	43, // 33: port67.raftlog.v1.Command.note_records:type_name -> port67.raftlog.v1.NoteRecords
+	46, // 34: port67.raftlog.v1.Command.put_zone_key:type_name -> port67.raftlog.v1.PutZoneKey
+	47, // 35: port67.raftlog.v1.Command.delete_zone_key:type_name -> port67.raftlog.v1.DeleteZoneKey
+	48, // 36: port67.raftlog.v1.Command.retry_names:type_name -> port67.raftlog.v1.RetryNames
+	49, // 37: port67.raftlog.v1.Command.change_reservations:type_name -> port67.raftlog.v1.ChangeReservations
+	55, // 38: port67.raftlog.v1.Command.note_receivers:type_name -> port67.raftlog.v1.NoteReceivers
+	58, // 39: port67.raftlog.v1.Command.put_receiver_key:type_name -> port67.raftlog.v1.PutReceiverKey
+	59, // 40: port67.raftlog.v1.Command.delete_receiver_key:type_name -> port67.raftlog.v1.DeleteReceiverKey
+	60, // 41: port67.raftlog.v1.Command.resume_receiver:type_name -> port67.raftlog.v1.ResumeReceiver
+	29, // 42: port67.raftlog.v1.Command.conclude:type_name -> port67.raftlog.v1.Conclude
+	30, // 43: port67.raftlog.v1.Command.change_authority:type_name -> port67.raftlog.v1.ChangeAuthority
+	20, // 44: port67.raftlog.v1.Command.begin_recovery:type_name -> port67.raftlog.v1.BeginRecovery
+	21, // 45: port67.raftlog.v1.Command.forget_old_members:type_name -> port67.raftlog.v1.ForgetOldMembers
+	23, // 46: port67.raftlog.v1.Command.end_waits:type_name -> port67.raftlog.v1.EndWaits
+	22, // 47: port67.raftlog.v1.Command.confirm_restore:type_name -> port67.raftlog.v1.ConfirmRestore
+	13, // 48: port67.raftlog.v1.Command.set_ticket:type_name -> port67.raftlog.v1.SetTicket
+	51, // 49: port67.raftlog.v1.Command.note_source:type_name -> port67.raftlog.v1.NoteSource
+	52, // 50: port67.raftlog.v1.Command.pause_source:type_name -> port67.raftlog.v1.PauseSource
+	53, // 51: port67.raftlog.v1.Command.put_source_key:type_name -> port67.raftlog.v1.PutSourceKey
+	12, // 52: port67.raftlog.v1.Command.note_file:type_name -> port67.raftlog.v1.NoteFile
 	2,  // 53: port67.raftlog.v1.Offer.client:type_name -> port67.raftlog.v1.Client
 	2,  // 54: port67.raftlog.v1.Bind.client:type_name -> port67.raftlog.v1.Client
-	2,  // 55: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
-	61, // 56: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
-	61, // 57: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
-	61, // 58: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
-	61, // 59: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
-	36, // 60: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
-	1,  // 61: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
-	43, // 62: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
-	44, // 63: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
-	49, // 64: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
-	55, // 65: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
-	56, // 66: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
-	1,  // 67: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
-	64, // 68: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
-	62, // 69: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
-	63, // 70: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
-	71, // [71:71] is the sub-list for method output_type
-	71, // [71:71] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	11, // 55: port67.raftlog.v1.SetConfig.parts:type_name -> port67.raftlog.v1.PartText
+	2,  // 56: port67.raftlog.v1.TakeLease.client:type_name -> port67.raftlog.v1.Client
+	62, // 57: port67.raftlog.v1.Found.node:type_name -> port67.raftlog.v1.Node
+	62, // 58: port67.raftlog.v1.PutNode.node:type_name -> port67.raftlog.v1.Node
+	62, // 59: port67.raftlog.v1.ReplaceNode.node:type_name -> port67.raftlog.v1.Node
+	62, // 60: port67.raftlog.v1.UseToken.node:type_name -> port67.raftlog.v1.Node
+	37, // 61: port67.raftlog.v1.PutAccount.subnets:type_name -> port67.raftlog.v1.Prefix
+	1,  // 62: port67.raftlog.v1.Audited.command:type_name -> port67.raftlog.v1.Command
+	44, // 63: port67.raftlog.v1.NoteRecords.records:type_name -> port67.raftlog.v1.ZoneRecord
+	45, // 64: port67.raftlog.v1.NoteRecords.troubles:type_name -> port67.raftlog.v1.ZoneTrouble
+	50, // 65: port67.raftlog.v1.ChangeReservations.changes:type_name -> port67.raftlog.v1.ReservationChange
+	56, // 66: port67.raftlog.v1.NoteReceivers.receivers:type_name -> port67.raftlog.v1.Receiver
+	57, // 67: port67.raftlog.v1.Receiver.alarms:type_name -> port67.raftlog.v1.Alarm
+	1,  // 68: port67.raftlog.v1.Joint.commands:type_name -> port67.raftlog.v1.Command
+	65, // 69: port67.raftlog.v1.Result.lease:type_name -> port67.raftlog.v1.Lease
+	63, // 70: port67.raftlog.v1.Result.parts:type_name -> port67.raftlog.v1.Result
+	64, // 71: port67.raftlog.v1.Result.reserved:type_name -> port67.raftlog.v1.ReservationResult
+	72, // [72:72] is the sub-list for method output_type
+	72, // [72:72] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_raftlog_v1_raftlog_proto_init() }
@@ -6116,7 +6220,7 @@ func file_raftlog_v1_raftlog_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftlog_v1_raftlog_proto_rawDesc), len(file_raftlog_v1_raftlog_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   65,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -22,6 +22,7 @@ import (
 	"port67/server/admin/sso"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -253,7 +254,7 @@ func (s *Service) WhoAmI(ctx context.Context, _ *adminv1.WhoAmIRequest) (*adminv
 	c := api.CallerOf(ctx)
 	resp := &adminv1.WhoAmIResponse{
 		Name: c.Name, Role: adminv1.Role(c.Role), Subnets: humanize.Each(c.Subnets, netip.Prefix.String),
-		AuthMethod: c.Way,
+		AuthMethod: c.Way, Parts: c.Parts,
 	}
 	if c.Way == viewWay {
 		v, _ := s.views.get(c.Token.Hash)
@@ -269,7 +270,7 @@ func accountOf(a *access.Account) *adminv1.Account {
 	return &adminv1.Account{
 		Name: a.Name, Role: adminv1.Role(a.Role), Subnets: humanize.Each(a.Subnets, netip.Prefix.String),
 		Disabled:    a.Disabled,
-		HasPassword: a.Password != "", Revision: a.Version,
+		HasPassword: a.Password != "", Revision: a.Version, Parts: a.Parts,
 	}
 }
 
@@ -347,7 +348,7 @@ func (s *Service) CreateAccount(ctx context.Context, req *adminv1.CreateAccountR
 }
 
 // accountFields lists the fields of an account that can be changed. It is read-only.
-var accountFields = [...]string{"role", "subnets", "disabled"}
+var accountFields = [...]string{"role", "subnets", "parts", "disabled"}
 
 // parseRole converts the role in a request field.
 func parseRole(field string, r adminv1.Role) (access.Role, error) {
@@ -376,6 +377,16 @@ func takeAccountField(to *access.Account, from *adminv1.Account, field string) e
 			to.Subnets = append(to.Subnets, p)
 		}
 		slices.SortFunc(to.Subnets, netip.Prefix.Compare)
+		if len(to.Subnets) == 0 { // Without a restriction, an editor may write all parts.
+			to.Parts = nil
+		}
+	case "parts":
+		to.Parts = slices.Compact(slices.Sorted(slices.Values(from.GetParts())))
+		for _, name := range to.Parts {
+			if why := config.CheckPartName(name); why != "" {
+				return api.ErrField("account.parts", "%s", why)
+			}
+		}
 	case "disabled":
 		to.Disabled = from.GetDisabled()
 	default:

@@ -16,6 +16,7 @@ import (
 	"port67/server/admin/configs"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/config"
 )
 
 // auditVerbs returns the verb for a method, and its participle.
@@ -144,13 +145,19 @@ type revisionChanges struct {
 // describer returns a function that converts audit records for the API during one call, with their
 // descriptions.
 func (s *Service) describer(ctx context.Context) func(*access.Record) *adminv1.AuditRecord {
-	var history []storage.Revision
-	s.Cluster.Read(func(v storage.View) { history = v.History() })
+	var parts []storage.Part
+	var current *config.Config
+	s.Cluster.Read(func(v storage.View) {
+		parts = v.Parts()
+		if compiled := v.Config(); compiled != nil {
+			current = compiled.Config
+		}
+	})
 	deadline := time.Now().Add(compareTime)
 	return func(r *access.Record) *adminv1.AuditRecord {
 		out := recordOf(ctx, r)
 		if r.Subject == api.SubjectConfig && r.Outcome == storage.Granted.String() {
-			out.Changes = s.changes.of(r.Revision, history, deadline)
+			out.Changes = s.changes.of(r.Revision, parts, current, deadline)
 			if len(out.GetChanges()) == 0 {
 				out.Changes = storedChanges(r)
 			}
@@ -187,11 +194,17 @@ func storedChanges(r *access.Record) (words []string) {
 	return words
 }
 
-// of lists the changes of a revision. It returns nil if the revision is no longer stored or is too large, or
-// if the deadline has passed.
-func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadline time.Time) []string {
+// of lists the changes of a revision. It returns nil if the revision is no longer stored, is too large or has
+// changed a named part, or if the deadline has passed.
+func (c *revisionChanges) of(revision uint64, parts []storage.Part, current *config.Config,
+	deadline time.Time,
+) []string {
+	history := parts[0].History()
 	h, stored := configs.RevisionIn(history, revision)
-	if !stored {
+	if !stored || slices.ContainsFunc(parts[1:], func(p storage.Part) bool {
+		_, has := configs.RevisionIn(p.History(), revision)
+		return has
+	}) {
 		return nil
 	}
 	c.mu.Lock()
@@ -202,7 +215,7 @@ func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadli
 	r := &adminv1.Revision{Revision: revision}
 	i := slices.IndexFunc(history, func(h storage.Revision) bool { return h.Revision == revision })
 	if before := &history[max(i-1, 0)]; max(len(h.Source), len(before.Source)) <= comparedLenMax {
-		configs.DescribeChanges([]*adminv1.Revision{r}, history)
+		configs.DescribeChanges([]*adminv1.Revision{r}, parts[0], current)
 	}
 	words := r.GetChanges()
 	if rest := int(r.GetChangeCount()) - len(r.GetChanges()); rest > 0 {

@@ -280,6 +280,7 @@ func CompleteLogin(c *api.Caller, t *access.Token, book *access.Book) bool {
 // restrict removes from c the rights that a lacks.
 func restrict(c *api.Caller, a *access.Account) {
 	c.Role = min(c.Role, a.Role)
+	c.Parts = a.CommonParts(c.Subnets, c.Parts)
 	if len(c.Subnets) == 0 {
 		c.Subnets = a.Subnets
 		return

@@ -121,10 +121,7 @@ func (ev *Evaluator) misplacedAt(addresses []netip.Addr) (found []misplacement) 
 	for some := range slices.Chunk(addresses, api.CountedAtOnce) {
 		found = slices.Grow(found, len(some))
 		ev.Cluster.Read(func(v storage.View) {
-			var configured lease.Instant
-			for _, r := range v.History() {
-				configured = r.At
-			}
+			configured := v.Configured()
 			for _, a := range some {
 				m, ok := blocked.Misplaced(v, a)
 				if !ok {

@@ -33,24 +33,37 @@ func syncSilence(b api.Backend, state storage.SyncState) time.Duration {
 	return time.Since(b.Cluster.Wall(state.Updated))
 }
 
-// staleSync describes a dhcpctl sync whose last run has failed, or whose runs have stopped.
-func staleSync(b api.Backend) []Impairment {
-	var state storage.SyncState
-	b.Cluster.Read(func(v storage.View) { state = v.Sync() })
+// staleSync describes each dhcpctl sync whose last run has failed, or whose runs have stopped.
+func staleSync(b api.Backend) (out []Impairment) {
+	var parts []storage.Part
+	b.Cluster.Read(func(v storage.View) { parts = v.Parts() })
+	for _, p := range parts {
+		out = append(out, staleSyncOf(b, p.Name, p.Sync())...)
+	}
+	return out
+}
+
+func staleSyncOf(b api.Backend, part string, state storage.SyncState) []Impairment {
+	subject := "sync"
+	endRemedy := syncEndRemedy
+	if part != "" {
+		subject += " of part " + part
+		endRemedy += " --part " + part
+	}
 	silence := syncSilence(b, state)
 	l := lateBy(silence, state.Every)
 	switch {
 	case state.Every > 0 && l.isDue():
 		l.Trouble = "no run has reported, although one is due every " + config.FormatSeconds(state.Every)
 		l.Remedy = fmt.Sprintf("on %s, check the timer or job, its token, and the interval that its dhcpctl sync "+
-			"command states: systemctl status port67-sync.timer port67-sync; %s", state.Host, syncEndRemedy)
+			"command states: systemctl status port67-sync.timer port67-sync; %s", state.Host, endRemedy)
 	case state.Trouble != "" && (!state.Trial || state.Every > 0 || silence < syncTrialMax):
 		l = lag{
 			Trouble: "the last run has failed: " + state.Trouble,
 			Remedy: fmt.Sprintf("correct the cause on %s, where a dry run of its dhcpctl sync command shows all "+
-				"reasons; the next good run ends the alarm; %s", state.Host, syncEndRemedy),
+				"reasons; the next good run ends the alarm; %s", state.Host, endRemedy),
 			age: max(0, ageOf(b, state.Since)),
 		}
 	}
-	return l.impairments(syncStale, state.Host, "sync")
+	return l.impairments(syncStale, state.Host, subject)
 }

@@ -30,6 +30,8 @@ type Backend struct {
 	Cluster      AuditedCluster
 	Log          *slog.Logger
 	LastMessages LastMessages
+	// Configuring is a semaphore that allows one change of the configuration at a time. It may be nil.
+	Configuring chan struct{}
 }
 
 // Read calls f with the state locked. Unless stale is set, it first waits until this node's copy is current.
@@ -93,7 +95,7 @@ func (b Backend) Propose(ctx context.Context, subject string, c storage.Command)
 func timeoutOf(c storage.Command) time.Duration {
 	const eachMiB = 5 * time.Second
 	set, _ := storage.Bare(c).(storage.SetConfig)
-	return ChangeTime + time.Duration(len(set.Source)>>20)*eachMiB
+	return ChangeTime + time.Duration(set.Size()>>20)*eachMiB
 }
 
 // NoteChange logs a change made by an administrator. If the call writes no audit record itself, its record

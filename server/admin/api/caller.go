@@ -1,9 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"port67/internal/feature"
@@ -11,6 +14,7 @@ import (
 	"port67/server/admin/auditvalues"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/config"
 )
 
 // SubjectConfig is the audit subject of every change that creates a revision. It is stored, so it never
@@ -101,6 +105,7 @@ type Caller struct {
 	// Account is the name of the caller's account. It is empty for a caller without an account.
 	Account string
 	Subnets []netip.Prefix // subnets in which the caller may make changes; empty: all
+	Parts   []string       // the parts of the configuration that a caller with Subnets may write
 	Source  netip.Addr     // zero: this machine
 	Way     string
 	Token   *access.Token // nil if the caller has no token
@@ -123,6 +128,16 @@ func AuthorOf(ctx context.Context) string { return CallerOf(ctx).Name }
 func EditsConfig(ctx context.Context) bool {
 	c := CallerOf(ctx)
 	return c.Role >= access.Editor && len(c.Subnets) == 0
+}
+
+// MayWritePart returns an error unless the caller may write a part of the configuration.
+func MayWritePart(ctx context.Context, part string) error {
+	c := CallerOf(ctx)
+	if EditsConfig(ctx) || c.Role >= access.Editor && slices.Contains(c.Parts, part) {
+		return nil
+	}
+	return ErrDenied("the account %s may not write part %s: its parts are %s", c.Name, config.NameOfPart(part),
+		cmp.Or(strings.Join(c.Parts, ", "), "none"))
 }
 
 // Allowed refuses a change outside the subnets of the caller's account. The zero Prefix means all subnets.

@@ -109,7 +109,7 @@ func addKeys(d *access.Diff, v storage.View, c storage.Command) {
 	case storage.PauseSource:
 		Switch(d, "source "+c.Name, "paused", v.Source(c.Name).Paused, c.Paused)
 	case storage.NoteSync:
-		Switch(d, "sync", "known", v.Sync() != storage.SyncState{}, !c.Forget)
+		Switch(d, "sync", "known", v.Part(c.Part).Sync() != storage.SyncState{}, !c.Forget)
 	case storage.SetLevel:
 		level := func(n uint32) []value { return []value{{name: "feature level", text: strconv.Itoa(int(n))}} }
 		add(d, "cluster", level(v.Level()), level(c.Level))

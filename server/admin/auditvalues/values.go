@@ -102,6 +102,7 @@ func accountValues(a *access.Account) []value {
 	return []value{
 		{name: "role", text: a.Role.String()},
 		{name: "subnets", text: subnets},
+		{name: "parts", text: humanize.Commas(a.Parts, config.NameOfPart)},
 		{name: "disabled", text: yesOrNo(a.Disabled)},
 		{name: "password", text: a.Password, secret: true},
 	}

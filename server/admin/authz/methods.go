@@ -12,6 +12,8 @@ type Need struct {
 	// Anywhere is set if accounts that are restricted to subnets may not call the method. The other methods
 	// either change nothing or check the subnet themselves.
 	Anywhere bool
+	// OrInParts exempts the accounts that have parts from Anywhere. The method checks the part itself.
+	OrInParts bool
 }
 
 // NeedOf returns the permissions that a method requires, and whether the method is listed. An unlisted method
@@ -47,8 +49,9 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.ReservationService_ImportReservations_FullMethodName:
 		return Need{Role: access.Editor}, true
 	case adminv1.ConfigService_ApplyConfig_FullMethodName, adminv1.ConfigService_RollbackConfig_FullMethodName,
-		adminv1.LeaseService_ImportLeases_FullMethodName, adminv1.SourceService_PauseSource_FullMethodName,
 		adminv1.SourceService_ReportSync_FullMethodName, adminv1.SourceService_ForgetSync_FullMethodName:
+		return Need{Role: access.Editor, Anywhere: true, OrInParts: true}, true
+	case adminv1.LeaseService_ImportLeases_FullMethodName, adminv1.SourceService_PauseSource_FullMethodName:
 		return Need{Role: access.Editor, Anywhere: true}, true
 
 	case adminv1.AccessService_ListAccounts_FullMethodName,
@@ -101,7 +104,7 @@ func viewersMay(method string) bool {
 		adminv1.SubnetService_DraftOptions_FullMethodName,
 		adminv1.DeviceService_DraftDeviceBlock_FullMethodName,
 		adminv1.DeviceService_ListDeviceBlocks_FullMethodName,
-		adminv1.SearchService_FindAddress_FullMethodName,
+		adminv1.SearchService_FindAddress_FullMethodName, adminv1.ConfigService_ListConfigParts_FullMethodName,
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo":

@@ -127,8 +127,10 @@ func (s *Service) reserve(ctx context.Context, req *adminv1.CreateBackupRequest)
 	}
 	var texts int64
 	s.Cluster.Read(func(v storage.View) {
-		for _, h := range v.History() {
-			texts += int64(len(h.Source))
+		for _, part := range v.Parts() {
+			for _, h := range part.History() {
+				texts += int64(len(h.Source))
+			}
 		}
 	})
 	return memlimit.Reserve(ctx, "the backup", 2*texts)

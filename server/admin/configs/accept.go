@@ -6,7 +6,6 @@ import (
 
 	"port67/server/admin/api"
 	"port67/server/dhcp/classify"
-	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
@@ -19,22 +18,14 @@ func AcceptAfter(old *config.Config) configfile.Check {
 	}
 }
 
-// activeConfig returns the configuration that this node has applied, or nil if there is none.
-func (s *Service) activeConfig() (c *config.Config) {
-	s.Cluster.Read(func(v storage.View) {
-		if compiled := v.Config(); compiled != nil {
-			c = compiled.Config
-		}
-	})
-	return c
-}
-
 // checkKeaInheritance refuses a text that was converted from Kea if its clients would lose sub-options of
 // option 17 at the feature level of the cluster. For other texts the preview warns, because a site may rely
 // on the replacement.
 func checkKeaInheritance(now *State, next *Next) error {
-	if !strings.HasPrefix(next.Source, configfile.ImportedBegins+"kea ") &&
-		!strings.HasPrefix(next.Source, configfile.SyncedBegins+"kea ") {
+	if !slices.ContainsFunc(next.texts, func(t text) bool {
+		return strings.HasPrefix(t.source, configfile.ImportedBegins+"kea ") ||
+			strings.HasPrefix(t.source, configfile.SyncedBegins+"kea ")
+	}) {
 		return nil
 	}
 	lost := next.Config.UninheritedAt(now.level)

@@ -33,6 +33,40 @@ func ReserveText(ctx context.Context, text string, copies int64) error {
 	return memlimit.Reserve(ctx, "a configuration of this size", max(result*copies, result+parsing))
 }
 
+// ReserveOthers reserves the memory for the copies that a change makes of the parts that it does not write.
+// Those parts are not parsed.
+func (p *State) ReserveOthers(ctx context.Context, next *Next, copies int64) error {
+	var size int64
+	for _, part := range p.parts {
+		if next.text(part.Name) == nil {
+			result, _ := configfile.Memory(part.Current().Source)
+			size += result
+		}
+	}
+	return memlimit.Reserve(ctx, "a configuration of this size", size*(copies-1))
+}
+
+// reserveChange reserves the memory for some copies of next, which is already decoded.
+func (p *State) reserveChange(ctx context.Context, next *Next, copies int64) error {
+	for i := range next.texts {
+		if err := ReserveText(ctx, next.texts[i].source, copies); err != nil {
+			return err
+		}
+	}
+	return p.ReserveOthers(ctx, next, copies+1)
+}
+
+// ReserveAll reserves the memory to parse and copy the whole configuration.
+func (p *State) ReserveAll(ctx context.Context, copies int64) error {
+	var results, parsing int64
+	for _, part := range p.parts {
+		result, more := configfile.Memory(part.Current().Source)
+		results += result
+		parsing = max(parsing, more)
+	}
+	return memlimit.Reserve(ctx, "a configuration of this size", max(results*copies, results+parsing))
+}
+
 // historyRoom is the memory of a request for parsing earlier revisions, one at a time.
 type historyRoom struct {
 	ctx      context.Context
@@ -64,11 +98,13 @@ func (s *Service) rehearsalMemory(old, next *config.Config, messages int) int64 
 }
 
 // reserveHistory reserves the memory to compare the revisions, two at a time.
-func reserveHistory(ctx context.Context, history []storage.Revision) error {
+func reserveHistory(ctx context.Context, parts []storage.Part) error {
 	var longest string
-	for _, h := range history {
-		if len(h.Source) > len(longest) {
-			longest = h.Source
+	for _, part := range parts {
+		for _, h := range part.History() {
+			if len(h.Source) > len(longest) {
+				longest = h.Source
+			}
 		}
 	}
 	return ReserveText(ctx, longest, ToCompare)

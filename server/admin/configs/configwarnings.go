@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	adminv1 "port67/proto/admin/v1"
+	"port67/internal/humanize"
 	"port67/server/admin/api"
 	"port67/server/admin/places"
 	"port67/server/dhcp/classify"
@@ -27,8 +27,8 @@ const warningsMax = 100
 
 // warningsOf returns the plausible mistakes that replacing old would introduce. Mistakes that old
 // has too are omitted, so that a deliberate setting does not cause a warning at every later change.
-func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.DiffConfigRequest,
-) (out []string) {
+func (s *Service) warningsOf(now *State, change *Next, plan *planned) (out []string) {
+	old := now.Config
 	next := plan.next.Config
 	withheld := func(a netip.Addr) (yes bool) {
 		s.Cluster.Read(func(v storage.View) {
@@ -43,7 +43,8 @@ func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.Dif
 		out = append(out, p.String())
 	}
 	out = slices.Concat(out, endedRARP(old, next), redefinedOptions(old, next, plan.records),
-		s.refusedValues(old, plan), excludedReservations(old, plan.next), gainedLengths(plan.old, plan.next))
+		s.refusedValues(old, plan), excludedReservations(old, plan.next), gainedLengths(plan.old, plan.next),
+		overriddenBootFiles(old, next))
 	found := append(next.WarningsExcept(withheld), next.UninheritedAt(plan.level)...)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
@@ -53,18 +54,45 @@ func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.Dif
 		found = slices.DeleteFunc(found, func(p config.Problem) bool { return before[p.Text] })
 	}
 	found = append(found, classify.Warnings(next, old)...)
-	if len(found) > 0 && req.GetRollbackRevision() == 0 {
-		_, placed := configfile.Decode(cmp.Or(req.GetName(), "config"), []byte(req.GetSource()),
-			func(*config.Config) []config.Problem { return found })
-		for _, p := range placed {
-			out = append(out, p.String())
-		}
-	} else {
-		for _, p := range found {
-			out = append(out, p.String())
+	out = append(out, change.placed(now, found)...)
+	return out[:min(len(out), warningsMax)]
+}
+
+// placed returns warnings about n in words. If the caller has sent texts, the warnings have their positions.
+func (n *Next) placed(now *State, found []config.Problem) (out []string) {
+	var files []configfile.File
+	var deleted []string
+	for _, t := range n.texts {
+		if t.deletes() {
+			deleted = append(deleted, t.part)
+		} else if t.given.Text != "" {
+			files = append(files, t.given)
 		}
 	}
-	return out[:min(len(out), warningsMax)]
+	if len(found) == 0 || len(files) == 0 || n.restores != 0 {
+		for _, p := range found {
+			out = append(out, n.Config.DescribePath(p.Path)+": "+p.Text)
+		}
+		return out
+	}
+	_, placed := now.Site().Decode(files, deleted, func(c *config.Config) []config.Problem {
+		return n.Config.Relocate(found, c)
+	})
+	return humanize.Each(placed, configfile.Problem.String)
+}
+
+// overriddenBootFiles warns about each part that newly meets a class of the main text, if both choose boot
+// files. The class takes precedence over the subnets and classes of the part. old may be nil.
+func overriddenBootFiles(old, next *config.Config) (out []string) {
+	before := cmp.Or(old, new(config.Config)).BootOverrides()
+	for _, o := range next.BootOverrides() {
+		if !slices.Contains(before, o) {
+			out = append(out, fmt.Sprintf("class %s of the main text overrides the boot files of part %s for its "+
+				"clients: move the class into a part, or set its file with by-class in the subnets that need it",
+				o.Class, o.Part))
+		}
+	}
+	return out
 }
 
 // excludedReservations warns if next reserves excluded addresses or prefixes that old, which may be nil, does

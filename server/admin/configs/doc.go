@@ -1,6 +1,12 @@
 // Package configs implements ConfigService: revisions, differences, their effect on clients, and the
 // guard against lost updates.
 //
+// # Parts
+//
+// The node reads a request into the texts that it writes, and joins them with the other parts
+// (design/configuration.md#parts). Everything below about a text, its base and its last file holds within one
+// part.
+//
 // # URLs of receivers and sources
 //
 // The path or the query of such a URL is often a credential, and neither the format of a receiver nor the

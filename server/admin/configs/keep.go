@@ -85,30 +85,39 @@ func withKept(now *State, file Next) (Next, keeping) {
 	if file.restores != 0 || now.Config == nil {
 		return file, k
 	}
+	for _, t := range file.texts {
+		k.insertInto(now.Part(t.part), &file, &t)
+	}
+	return file, k
+}
+
+// insertInto inserts what commands have added to the part of t.
+func (k *keeping) insertInto(now *Part, file *Next, t *text) {
 	var from base
-	if file.origin != nil {
-		from = baseOf(now, &file, nil, "")
+	if t.origin != nil {
+		from = baseOf(now, t, nil, "")
 	}
 	if from.revision == now.Revision {
-		return file, k
+		return
 	}
-	k.insertBlocks(now, &file, from.config)
+	if now.Name == "" {
+		k.insertBlocks(now, file, from.config)
+	}
 	added := addedByCommands(now)
 	if from.config != nil { // The author has seen the other reservations, and may have removed them.
 		added = missingIn(from.config, added)
 	}
 	if len(added) == 0 {
-		return file, k
+		return
 	}
 	added = missingIn(file.Config, added)
 	size := 1
-	if len(added)*max(len(file.Source), len(now.Source)) > keptLen {
+	if len(added)*max(len(t.source), len(now.Source(now.Name))) > keptLen {
 		size = len(added)
 	}
 	for some := range slices.Chunk(added, size) {
-		k.insert(&file, some)
+		k.insert(file, some)
 	}
-	return file, k
 }
 
 // insert adds the reservations to file, except those that would be invalid there.
@@ -133,6 +142,7 @@ func insertAll(file *Next, some []placed) bool {
 		*l.List = slices.Clip(*l.List)
 	}
 	var edit configfile.Edit
+	var into *text // A reservation follows its subnet into another part.
 	for _, p := range some {
 		l, ok := p.listAmong(lists)
 		if !ok {
@@ -141,14 +151,19 @@ func insertAll(file *Next, some []placed) bool {
 		r := *p.Reservation
 		r.Keep = true
 		edit = l.Edit(&c, len(*l.List), configfile.Add)
+		t := file.text(edit.PartIn(&c))
+		if t == nil || into != nil && t != into {
+			return false
+		}
+		into = t
 		*l.List = append(*l.List, r)
 	}
 	if len(c.Validate()) > 0 {
 		return false
 	}
-	source, err := edit.Rewrite(file.Source, file.Config, &c)
+	source, err := edit.Rewrite(into.source, file.Config, &c)
 	if err == nil {
-		file.Config, file.Source = &c, source
+		*file = file.With(&c, into.part, source)
 	}
 	return err == nil
 }
@@ -197,10 +212,10 @@ func clientsOf(c *config.Config) map[client]bool {
 	return all
 }
 
-// addedByCommands returns the reservations of the current configuration that a file does not remove.
-func addedByCommands(now *State) (out []placed) {
+// addedByCommands returns the reservations of the current text that a file does not remove.
+func addedByCommands(now *Part) (out []placed) {
 	unmarked := addedByKea(now)
-	for _, l := range (Scope{}).Lists(now.Config) {
+	for _, l := range (Scope{}).Lists(now.Config.TextOf(now.Name)) {
 		for i := range *l.List {
 			if r := &(*l.List)[i]; r.Keep || len(unmarked) > 0 && unmarked[client{l.Scope, r.Names()[0]}] {
 				out = append(out, placed{l.Scope, r})
@@ -213,7 +228,7 @@ func addedByCommands(now *State) (out []placed) {
 // addedByKea returns the clients that Kea's API has added since the last file, as far as the history shows.
 // Below feature.AddedHosts, their reservations did not get the key keep. Files had no mark either, so
 // every other revision of that time may be a file.
-func addedByKea(now *State) map[client]bool {
+func addedByKea(now *Part) map[client]bool {
 	byKea := func(h *storage.Revision) bool {
 		return slices.Contains([]string{"reservation-add", "reservation-update", "reservation-del"}, h.Comment)
 	}

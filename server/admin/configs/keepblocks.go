@@ -36,11 +36,14 @@ var blockName = regexp.MustCompile(blocklist.Prefix + `[\w.-]*`)
 func blockNamesIn(text string) []string { return blockName.FindAllString(text, -1) }
 
 // fileBlocks returns the names of the current blocks that a file has taken over.
-func (p *State) fileBlocks() []string { return p.fileBlocksAt(p.Revision, p.Config) }
+func (p *Part) fileBlocks() []string { return p.fileBlocksAt(p.Revision, p.Config) }
 
 // fileBlocksAt returns the names of the blocks that belong to files in c, the configuration of a revision.
 // Earlier releases write no list, so the newest list or file up to that revision decides.
-func (p *State) fileBlocksAt(revision uint64, c *config.Config) []string {
+func (p *Part) fileBlocksAt(revision uint64, c *config.Config) []string {
+	if p.Name != "" { // Blocks belong to the main text.
+		return nil
+	}
 	names := blockNames(c)
 	revisions := p.History
 	if h, ok := RevisionIn(p.droppedFiles, revision); ok {
@@ -63,24 +66,24 @@ func (p *State) fileBlocksAt(revision uint64, c *config.Config) []string {
 	return nil
 }
 
-// fileBlocksOf returns the names of the blocks that belong to files once next is applied.
-func (p *State) fileBlocksOf(next *Next) []string {
-	if next.restores != 0 {
+// fileBlocksOf returns the names of the blocks that belong to files once next is applied with the text t.
+func (p *Part) fileBlocksOf(next *Next, t *text) []string {
+	if next.restores != 0 || p.Name != "" {
 		return p.fileBlocksAt(next.restores, next.Config)
 	}
 	names := blockNames(next.Config)
-	if !next.isFile {
+	if !t.isFile {
 		return among(names, p.fileBlocks())
 	}
-	kept := setOf(next.keptBlocks)
+	kept := setOf(t.keptBlocks)
 	return slices.DeleteFunc(names, func(name string) bool { return kept[name] })
 }
 
 // asFile returns a stored revision as the base of a file. It lacks the blocks that the node has inserted,
 // because the file's author has never had them.
-func (p *State) asFile(revision uint64) base {
+func (p *Part) asFile(revision uint64) base {
 	file := p.remembered(revision)
-	if file.config == nil {
+	if file.config == nil || p.Name != "" {
 		return file
 	}
 	own := setOf(p.fileBlocksAt(revision, file.config))
@@ -108,32 +111,33 @@ func setOf(names []string) map[string]bool {
 
 // insertBlocks adds the blocks that commands have made to file, unless the file has their classes, or its
 // author has seen them in the configuration seen. seen may be nil.
-func (k *keeping) insertBlocks(now *State, file *Next, seen *config.Config) {
+func (k *keeping) insertBlocks(now *Part, file *Next, seen *config.Config) {
 	skipped := setOf(slices.Concat(now.fileBlocks(), blockNames(seen)))
 	for i := range file.Config.Classes {
-		skipped[file.Config.Classes[i].Name] = true
+		if class := &file.Config.Classes[i]; class.Part == "" { // The name of a part's class lifts no block.
+			skipped[class.Name] = true
+		}
 	}
-	c := *file.Config
-	c.Classes = slices.Clip(c.Classes)
+	var added []config.Class
 	var names []string
 	for i := range now.Config.Classes {
 		if class := &now.Config.Classes[i]; !skipped[class.Name] && blocklist.Is(class) {
-			c.Classes = append(c.Classes, *class)
+			added = append(added, *class)
 			names = append(names, class.Name)
 		}
 	}
 	if len(names) == 0 {
 		return
 	}
-	source, err := configfile.AppendClasses(file.Source, file.Config, &c)
+	c := file.Config.WithClasses(added)
+	source, err := configfile.AppendClasses(file.text("").source, file.Config, c)
 	if err != nil || len(c.Validate()) > 0 {
 		for _, name := range names {
 			k.lose(&config.Step{Kind: config.StepClass, Name: name})
 		}
 		return
 	}
-	file.Config = &c
-	file.Source = source
-	file.keptBlocks = names
+	*file = file.With(c, "", source)
+	file.text("").keptBlocks = names
 	k.blocks = names
 }

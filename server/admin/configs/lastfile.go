@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -36,28 +35,22 @@ func filerOf(ctx context.Context) string {
 	return api.AuthorOf(ctx)
 }
 
-// lastFileOf returns the caller's last file, or else the other last file of its account.
-func lastFileOf(ctx context.Context, v storage.View) storage.LastFile {
-	own, _ := v.LastFile(filerOf(ctx))
-	other, _ := v.LastFile(filerOf(withInteractive(ctx, !isInteractive(ctx))))
-	return cmp.Or(own, other)
-}
-
 // noteCurrentFile records that the caller has applied a file with the current text. It proposes nothing if
 // the cluster knows that already.
-func noteCurrentFile(ctx context.Context, b api.Backend, now *State) error {
+func noteCurrentFile(ctx context.Context, b api.Backend, now *Part) error {
 	if now.level < feature.LastFiles || now.lastFile.Author == filerOf(ctx) && now.isAtLastFile() {
 		return nil
 	}
-	return noteFile(ctx, b, now.Revision)
+	return noteFile(ctx, b, now.Name, now.Revision)
 }
 
 // noteFile records a revision as the caller's last file. The audit trail gets no record, because the
 // configuration does not change.
-func noteFile(ctx context.Context, b api.Backend, revision uint64) error {
+func noteFile(ctx context.Context, b api.Backend, part string, revision uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
-	r, err := b.Cluster.Cluster.Propose(ctx, storage.NoteFile{Author: filerOf(ctx), Revision: revision})
+	note := storage.NoteFile{Part: part, Author: filerOf(ctx), Revision: revision}
+	r, err := b.Cluster.Cluster.Propose(ctx, note)
 	if err == nil && r.Refusal != storage.Granted {
 		return api.ErrRefusal(api.SubjectConfig, r)
 	}
@@ -65,7 +58,7 @@ func noteFile(ctx context.Context, b api.Backend, revision uint64) error {
 }
 
 // isAtLastFile reports whether the text has not changed since the caller's last file.
-func (p *State) isAtLastFile() bool {
+func (p *Part) isAtLastFile() bool {
 	revisions := p.since(p.lastFile.Revision)
 	return p.lastFile.Revision != 0 && !slices.ContainsFunc(revisions, func(h storage.Revision) bool {
 		return h.Source != revisions[0].Source
@@ -73,7 +66,7 @@ func (p *State) isAtLastFile() bool {
 }
 
 // since returns a revision, unless it is no longer stored, and the later revisions of the history.
-func (p *State) since(revision uint64) (out []storage.Revision) {
+func (p *Part) since(revision uint64) (out []storage.Revision) {
 	if h, ok := RevisionIn(p.droppedFiles, revision); ok {
 		out = append(out, h)
 	}
@@ -85,10 +78,9 @@ func (p *State) since(revision uint64) (out []storage.Revision) {
 	return out
 }
 
-// checkAgainstLastFile refuses a file that undoes what has changed since the caller's last file. A caller
-// that expects the current revision has seen these changes.
-func checkAgainstLastFile(now *State, next *Next, kept keeping, req *adminv1.ApplyConfigRequest) error {
-	if req.ExpectedRevision != nil || now.lastFile.Revision == 0 || now.isAtLastFile() {
+// checkAgainstLastFile refuses a file that undoes what has changed since the caller's last file.
+func checkAgainstLastFile(now *Part, next *Next, name string, kept keeping) error {
+	if now.lastFile.Revision == 0 || now.isAtLastFile() {
 		return nil
 	}
 	now.pinDefaults(next.Config)
@@ -98,14 +90,14 @@ func checkAgainstLastFile(now *State, next *Next, kept keeping, req *adminv1.App
 	}
 	file := now.asFile(now.lastFile.Revision)
 	if theirs := undoneSinceLastFile(now, file, next.Config, changes, kept); len(theirs) > 0 {
-		return errOverwrites(cmp.Or(req.GetName(), "config"), file, theirs)
+		return errOverwrites(name, file, theirs)
 	}
 	return nil
 }
 
 // undoneSinceLastFile returns the changes since the caller's last file that next undoes. changes lead from
 // the current configuration to next.
-func undoneSinceLastFile(now *State, file base, next *config.Config, changes []config.Change, kept keeping,
+func undoneSinceLastFile(now *Part, file base, next *config.Config, changes []config.Change, kept keeping,
 ) []*adminv1.Overwritten {
 	if file.config == nil {
 		return nil
@@ -116,7 +108,7 @@ func undoneSinceLastFile(now *State, file base, next *config.Config, changes []c
 
 // sinceLastFile returns the messages for lost changes that are known to be newer than the caller's last file.
 // Their authors do not matter, because people and jobs can share an account.
-func sinceLastFile(now *State, file base, lost []config.Change) []*adminv1.Overwritten {
+func sinceLastFile(now *Part, file base, lost []config.Change) []*adminv1.Overwritten {
 	list := ofOthers(now, file, byNobody, lost)
 	for _, o := range list {
 		o.ByAnotherAccount = true
@@ -126,7 +118,7 @@ func sinceLastFile(now *State, file base, lost []config.Change) []*adminv1.Overw
 
 // restoresOwnFile reports whether a rollback to a revision counts as applying a file. A rollback past the
 // caller's last file is an edit, so that a job of the same account does not undo it.
-func (p *State) restoresOwnFile(author string, revision uint64) bool {
+func (p *Part) restoresOwnFile(author string, revision uint64) bool {
 	if p.lastFile.Revision != 0 {
 		return revision == p.lastFile.Revision
 	}

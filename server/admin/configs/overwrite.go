@@ -29,22 +29,22 @@ type base struct {
 	unnamed  bool           // the caller named no revision, so the text may be based on a later one, too
 }
 
-// stored returns the text of n for the history, with storage.FileMark if marked is true. fileBlocks are its
+// withMarks returns t for the history of p, with storage.FileMark if marked is true, and with the list of the
 // blocks that belong to files.
-func (n *Next) stored(marked bool, fileBlocks []string) string {
+func (p *Part) withMarks(next *Next, t *text, marked bool) string {
 	marks := ""
 	if marked {
 		marks = storage.FileMark
 	}
-	if len(blockNames(n.Config)) > 0 {
-		marks += strings.Join(append([]string{fileBlocksMark}, fileBlocks...), " ") + "\n"
+	if p.Name == "" && len(blockNames(next.Config)) > 0 {
+		marks += strings.Join(append([]string{fileBlocksMark}, p.fileBlocksOf(next, t)...), " ") + "\n"
 	}
-	return marks + n.Source
+	return marks + t.source
 }
 
 // filesOf returns the revisions of the history that the caller has applied as files, oldest first. The first
 // configuration of a cluster counts for every account, because it is nobody's change.
-func (p *State) filesOf(author string) (revisions []uint64) {
+func (p *Part) filesOf(author string) (revisions []uint64) {
 	previous := ""
 	for _, h := range p.History {
 		isFile := strings.HasPrefix(h.Source, storage.FileMark) && h.Source != previous
@@ -59,7 +59,7 @@ func (p *State) filesOf(author string) (revisions []uint64) {
 // baseOfFile returns the revision on which the next file of the caller is based, or 0 if that is unknown.
 // Releases before 0.7.0 have not marked files. So until the account has applied one, the most similar
 // revision counts as in those releases, provided that the account may have stored it with such a release.
-func (p *State) baseOfFile(source, author string) uint64 {
+func (p *Part) baseOfFile(source, author string) uint64 {
 	var texts []string
 	for _, h := range p.History {
 		texts = append(texts, sourceOf(&h))
@@ -86,19 +86,18 @@ func (p *State) baseOfFile(source, author string) uint64 {
 
 // baseOf returns the revision on which a text is based. expected is the revision that the caller has seen, if
 // any.
-func baseOf(now *State, next *Next, expected *uint64, caller string) base {
+func baseOf(now *Part, t *text, expected *uint64, caller string) base {
 	var revision uint64
 	switch {
-	case next.origin != nil:
-		for _, h := range now.History {
-			if h.Revision == next.origin.Revision && (next.origin.Wall == 0 || next.origin.Wall == h.Wall) {
-				revision = h.Revision
-			}
+	case t.origin != nil:
+		if h, ok := now.inForceAt(t.origin.Revision); ok && (t.origin.Wall == 0 || t.origin.Wall == h.Wall) {
+			revision = h.Revision
 		}
 	case expected != nil:
-		revision = *expected
+		h, _ := now.inForceAt(*expected)
+		revision = cmp.Or(h.Revision, *expected)
 	default:
-		out := now.asFile(now.baseOfFile(next.Source, caller))
+		out := now.asFile(now.baseOfFile(t.source, caller))
 		out.unnamed = true
 		return out
 	}
@@ -107,7 +106,7 @@ func baseOf(now *State, next *Next, expected *uint64, caller string) base {
 
 // remembered returns a stored revision as a base. A revision whose text cannot be parsed is treated as not
 // stored.
-func (p *State) remembered(revision uint64) base {
+func (p *Part) remembered(revision uint64) base {
 	if revision == p.Revision {
 		return base{revision: revision, config: p.Config}
 	}
@@ -115,7 +114,7 @@ func (p *State) remembered(revision uint64) base {
 		if h.Revision != revision || !p.room.fits(h.Source) {
 			continue
 		}
-		if c, _ := configfile.Decode("", []byte(sourceOf(&h))); c != nil {
+		if c := p.Site().DecodeEarlier(p.Name, sourceOf(&h)); c != nil {
 			p.fillMaximums(c)
 			return base{revision: revision, config: c}
 		}
@@ -131,7 +130,7 @@ func sourceOf(h *storage.Revision) string {
 
 // overwrittenBy returns the changes since the base revision that a text's changes would undo. If the base is
 // unknown, it returns every reservation, subnet, shared network and class that the text would remove.
-func overwrittenBy(changes []config.Change, now *State, from base) []config.Change {
+func overwrittenBy(changes []config.Change, now *Part, from base) []config.Change {
 	switch {
 	case now.Config == nil || from.revision == now.Revision || len(changes) == 0:
 		return nil
@@ -238,7 +237,7 @@ func byAuthor(author string) ownRevisionFunc {
 // attributed attributes each lost change to the newest revision after from that changed it and is not the
 // caller's own. mine marks those that only the caller's own revisions changed. If there is too much text to
 // parse, or a text cannot be parsed, it attributes what it can, and mine is nil.
-func attributed(now *State, from base, own ownRevisionFunc, lost []config.Change,
+func attributed(now *Part, from base, own ownRevisionFunc, lost []config.Change,
 ) (list []*adminv1.Overwritten, mine []bool) {
 	list = overwrittenMessages(now.Config, lost)
 	mine = make([]bool, len(lost))
@@ -248,7 +247,7 @@ func attributed(now *State, from base, own ownRevisionFunc, lost []config.Change
 			break
 		}
 		before := from
-		if h.Revision != from.revision+1 {
+		if h.Revision != from.revision+1 && (i == 0 || now.History[i-1].Revision != from.revision) {
 			if i == 0 {
 				return list, nil
 			}
@@ -277,7 +276,7 @@ func attributed(now *State, from base, own ownRevisionFunc, lost []config.Change
 }
 
 // ofOthers is attributed, without the changes that are known to be the caller's own.
-func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
+func ofOthers(now *Part, from base, own ownRevisionFunc, lost []config.Change,
 ) []*adminv1.Overwritten {
 	list, mine := attributed(now, from, own, lost)
 	out := make([]*adminv1.Overwritten, 0, len(list))
@@ -291,7 +290,7 @@ func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
 
 // overwrittenByApply returns the changes since from that next, which makes these changes, would undo. Those
 // that are known to be newer than the caller's last file come first.
-func overwrittenByApply(now *State, from base, next *config.Config, changes []config.Change, kept keeping,
+func overwrittenByApply(now *Part, from base, next *config.Config, changes []config.Change, kept keeping,
 ) []*adminv1.Overwritten {
 	var lost, doubtful []config.Change
 	if from.unnamed {
@@ -320,7 +319,7 @@ func overwrittenByApply(now *State, from base, next *config.Config, changes []co
 // or a later revision had, or that remove an element that a list has gained since. Each of these revisions
 // may be the base of next. If there is too much text to parse, doubtful has every change of something that
 // has changed since the last parsed revision.
-func undoneByFile(now *State, from base, next *config.Config, changes []config.Change,
+func undoneByFile(now *Part, from base, next *config.Config, changes []config.Change,
 ) (lost, doubtful []config.Change) {
 	lost = overwrittenBy(changes, now, from)
 	lost = slices.DeleteFunc(lost, func(c config.Change) bool { return c.Kind != config.Removed })
@@ -353,7 +352,7 @@ func undoneByFile(now *State, from base, next *config.Config, changes []config.C
 
 // othersSince returns the changes by users other than mine, the caller, that a rollback to from would undo.
 // The caller's own changes are omitted, because undoing them is the purpose of a rollback.
-func othersSince(changes []config.Change, now *State, from base, mine string) []*adminv1.Overwritten {
+func othersSince(changes []config.Change, now *Part, from base, mine string) []*adminv1.Overwritten {
 	if !slices.ContainsFunc(now.History, func(h storage.Revision) bool {
 		return h.Revision > from.revision && h.Author != mine
 	}) {

@@ -120,7 +120,7 @@ func (p *planned) findLosses() {
 // overwritten returns the losses of records that protect covers, if next is a file. Its author may not know
 // what commands and programs have added.
 func (p *planned) overwritten(next *Next) (out []*adminv1.Overwritten) {
-	if !next.isFile {
+	if !slices.ContainsFunc(next.texts, func(t text) bool { return t.isFile }) {
 		return nil
 	}
 	for _, loss := range []crosscheck.Loss{crosscheck.NoSubnet, crosscheck.AddressTaken} {

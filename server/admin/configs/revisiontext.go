@@ -12,27 +12,35 @@ import (
 // changesMax is the maximum number of changes that are described per revision.
 const changesMax = 10
 
-// DescribeChanges fills in the changes of each revision on a page. history is sorted oldest first.
-func DescribeChanges(page []*adminv1.Revision, history []storage.Revision) {
+// DescribeChanges fills in the changes of the revisions on a page that belong to a part. current is the
+// present configuration, which has the option definitions of the other parts.
+func DescribeChanges(page []*adminv1.Revision, part storage.Part, current *config.Config) {
+	history := part.History()
+	site := configfile.Site{Config: current}
 	read := map[uint64]*config.Config{} // Each revision is compared twice.
 	configOf := func(h *storage.Revision) *config.Config {
 		c, ok := read[h.Revision]
 		if !ok {
 			// This release may reject a text that an earlier release accepted. c is then nil.
-			c, _ = configfile.Decode("", []byte(sourceOf(h)))
+			c = site.DecodeAlone(part.Name, sourceOf(h))
 			read[h.Revision] = c
 		}
 		return c
 	}
 	for _, r := range page {
+		if r.GetPart() != part.Name {
+			continue
+		}
 		i := slices.IndexFunc(history, func(h storage.Revision) bool { return h.Revision == r.GetRevision() })
 		var before *config.Config
 		if i > 0 {
 			before = configOf(&history[i-1])
+		} else if r.GetRevision() == max(part.Created, 1) {
+			before = site.DecodeAlone(part.Name, "")
 		}
 		after := configOf(&history[i])
 		delete(read, r.GetRevision()) // The page continues with older revisions.
-		if after == nil || before == nil && r.GetRevision() != 1 {
+		if after == nil || before == nil {
 			continue
 		}
 		changes := config.Diff(before, after, nil).Changes

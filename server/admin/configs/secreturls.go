@@ -14,9 +14,9 @@ import (
 // outlineCopies is the memory for finding the URLs in a text, in multiples of its length.
 const outlineCopies = 8
 
-// TextFor returns the text of a configuration as the caller may read it (see the package comment).
-func TextFor(ctx context.Context, text string) (string, error) {
-	if api.EditsConfig(ctx) || !configfile.MayHaveURLs(text) && !strings.Contains(text, "://") {
+// TextFor returns the text of a part as the caller may read it (see the package comment).
+func TextFor(ctx context.Context, part, text string) (string, error) {
+	if api.MayWritePart(ctx, part) == nil || !configfile.MayHaveURLs(text) && !strings.Contains(text, "://") {
 		return text, nil
 	}
 	if err := memlimit.Reserve(ctx, "the text", int64(len(text))*outlineCopies); err != nil {
@@ -40,16 +40,24 @@ func CommentFor(ctx context.Context, comment string) string {
 	return configfile.HideURLsInProse(comment)
 }
 
-// DraftFor is TextFor for an edit of the current text. The result begins with the heading of the current
+// DraftFor is TextFor for an edit of one current text. The result begins with the heading of that text's
 // revision, because ApplyConfig would otherwise take it for the caller's file, and keep the lifted block.
-func DraftFor(ctx context.Context, now *State, text string) (string, error) {
-	text, err := TextFor(ctx, text)
-	return configfile.Heading(now.Revision) + text, err
+func DraftFor(ctx context.Context, now *State, next *Next) (text string, revision uint64, err error) {
+	part := ""
+	if len(next.texts) > 0 {
+		part = next.texts[0].part
+	}
+	revision = now.Part(part).Revision
+	text, err = TextFor(ctx, part, next.Source(now, part))
+	return configfile.Heading(revision) + text, revision, err
 }
 
 // withStoredPaths returns next with the stored URL for each receiver and source whose path is hidden. It
 // refuses a hidden path unless a stored element of the same list has the same name and the same host.
 func withStoredPaths(now *State, next Next) (Next, error) {
+	if next.text("") == nil {
+		return next, nil
+	}
 	c := *next.Config
 	c.Receivers = slices.Clone(c.Receivers)
 	c.Sources = slices.Clone(c.Sources)
@@ -70,7 +78,7 @@ func withStoredPaths(now *State, next Next) (Next, error) {
 		return next, nil
 	}
 	replaced := 0
-	source, _ := configfile.ReplaceURLs(next.Source, func(owner config.URLOwner, url string) string {
+	source, _ := configfile.ReplaceURLs(next.text("").source, func(owner config.URLOwner, url string) string {
 		if stored[owner] == "" {
 			return url
 		}
@@ -81,9 +89,7 @@ func withStoredPaths(now *State, next Next) (Next, error) {
 		return next, api.ErrField("source", "the stored URLs of receivers and sources cannot be put into this "+
 			"text: write the whole URLs")
 	}
-	next.Config = &c
-	next.Source = source
-	return next, nil
+	return next.With(&c, "", source), nil
 }
 
 // urlOf returns the stored URL of a receiver or a source, or "".

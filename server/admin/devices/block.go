@@ -12,6 +12,7 @@ import (
 
 	"port67/internal/feature"
 	"port67/internal/humanize"
+	"port67/internal/memlimit"
 	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
@@ -59,32 +60,76 @@ func (s *Service) ListDeviceBlocks(ctx context.Context, req *adminv1.ListDeviceB
 	return resp, nil
 }
 
-// DraftDeviceBlock returns the current configuration text with a device blocked or unblocked.
+// DraftDeviceBlock returns the current main text with a device blocked or unblocked.
 func (s *Service) DraftDeviceBlock(ctx context.Context, req *adminv1.DraftDeviceBlockRequest,
+) (*adminv1.DraftDeviceBlockResponse, error) {
+	now, err := configs.Current(ctx, s.Backend, false)
+	if err != nil {
+		return nil, err
+	}
+	d := &blockDraft{now: &now, Next: now.Next()}
+	resp, err := s.editBlock(ctx, d, req)
+	if err != nil {
+		return nil, err
+	}
+	resp.Source, resp.Revision, err = configs.DraftFor(ctx, &now, &d.Next)
+	return resp, err
+}
+
+// EditBlocks is the configs.Editor for blocks.
+func (s *Service) EditBlocks(ctx context.Context, now *configs.State, next configs.Next,
+	edits []*adminv1.ConfigEdit,
+) (configs.Next, []string, error) {
+	d := &blockDraft{now: now, Next: next}
+	for _, e := range edits {
+		if _, err := s.editBlock(ctx, d, e.GetBlock()); err != nil {
+			return next, nil, err
+		}
+	}
+	return d.Next, nil, nil
+}
+
+// blockDraft is a configuration whose blocks are being changed.
+type blockDraft struct {
+	configs.Next
+	now *configs.State
+}
+
+// source returns the main text so far.
+func (d *blockDraft) source() string { return d.Source(d.now, "") }
+
+// blockRequest has the fields of a draft and of an edit.
+type blockRequest interface {
+	GetDevice() string
+	GetReason() string
+	GetUnblock() bool
+	GetTable() []byte
+}
+
+// editBlock changes d, and describes the change.
+func (s *Service) editBlock(ctx context.Context, d *blockDraft, req blockRequest,
 ) (*adminv1.DraftDeviceBlockResponse, error) {
 	reason, err := parseReason(req.GetReason())
 	if err != nil {
 		return nil, err
 	}
-	now, err := configs.Current(ctx, s.Backend, false)
-	if err != nil {
-		return nil, err
-	}
-	if now.Config == nil {
+	if d.Config == nil {
 		return nil, api.ErrNotFound("config", "0", "no configuration yet: apply one")
 	}
-	if err := configs.ReserveText(ctx, now.Source, 1); err != nil {
+	ctx, release := memlimit.Step(ctx)
+	defer release()
+	if err := configs.ReserveText(ctx, d.source(), 1); err != nil {
 		return nil, err
 	}
 	switch hasTable := len(req.GetTable()) > 0; {
 	case hasTable && (req.GetUnblock() || req.GetDevice() != ""):
 		return nil, api.ErrField("table", "cannot be combined with device or unblock")
 	case hasTable:
-		return s.draftTable(ctx, &now, req.GetTable(), reason)
+		return s.draftTable(ctx, d, req.GetTable(), reason)
 	case req.GetUnblock():
-		return s.draftUnblock(ctx, &now, req.GetDevice())
+		return s.draftUnblock(ctx, d, req.GetDevice())
 	}
-	return s.draftBlock(ctx, &now, req.GetDevice(), reason)
+	return s.draftBlock(ctx, d, req.GetDevice(), reason)
 }
 
 // checkLevel returns an error if the cluster's feature level does not allow a block of id.
@@ -106,7 +151,7 @@ func (s *Service) checkLevel(field string, id blocklist.Identifier, needsGUID bo
 }
 
 // draftBlock adds or changes the block of the device or the vendor prefix that text names.
-func (s *Service) draftBlock(ctx context.Context, now *configs.State, text, reason string,
+func (s *Service) draftBlock(ctx context.Context, d *blockDraft, text, reason string,
 ) (*adminv1.DraftDeviceBlockResponse, error) {
 	t, err := s.targetOf(ctx, text)
 	if err != nil {
@@ -115,40 +160,35 @@ func (s *Service) draftBlock(ctx context.Context, now *configs.State, text, reas
 	if err := s.checkLevel("device", t.first(), t.needsGUID()); err != nil {
 		return nil, err
 	}
-	b := t.blockIn(indexBlocks(now.Config))
+	b := t.blockIn(indexBlocks(d.Config))
 	isNew := b == nil
 	if isNew {
-		b = &block{class: blocklist.NamesIn(now.Config).NewClass(t.first(), "").Name, vendor: t.vendor}
+		b = &block{class: blocklist.NamesIn(d.Config).NewClass(t.first(), "").Name, vendor: t.vendor}
 	}
 	b.add(t.identifiers)
 	b.reason = cmp.Or(reason, b.reason)
 	var source string
 	var edited bool
 	if isNew {
-		source, edited = b.at.Add(now.Source, b.yaml())
+		source, edited = b.at.Add(d.source(), b.yaml())
 	} else {
-		source, edited = b.at.Set(now.Source, "test", configfile.Quoted(b.test()))
+		source, edited = b.at.Set(d.source(), "test", configfile.Quoted(b.test()))
 	}
-	if err := checkDraft(now.Config, source, edited, b, b.test()); err != nil {
-		return nil, err
-	}
-	if source, err = configs.DraftFor(ctx, now, source); err != nil {
+	if err := d.accept(source, edited, b, b.test()); err != nil {
 		return nil, err
 	}
 	return &adminv1.DraftDeviceBlockResponse{
-		Source:   source,
-		Revision: now.Revision,
-		Block:    b.message(),
-		Notes:    blockNotes(b, t, s.Cluster.Wall(now.Now)),
-		Comment:  strings.TrimSuffix("block "+b.key()+": "+b.reason, ": "),
+		Block:   b.message(),
+		Notes:   blockNotes(b, t, s.Cluster.Wall(d.now.Now)),
+		Comment: strings.TrimSuffix("block "+b.key()+": "+b.reason, ": "),
 	}, nil
 }
 
 // draftUnblock removes the block that text names, by its class or by its device.
-func (s *Service) draftUnblock(ctx context.Context, now *configs.State, text string,
+func (s *Service) draftUnblock(ctx context.Context, d *blockDraft, text string,
 ) (*adminv1.DraftDeviceBlockResponse, error) {
 	var b *block
-	all := blocksIn(now.Config)
+	all := blocksIn(d.Config)
 	if i := slices.IndexFunc(all, func(b block) bool { return b.class == textfile.Trim(text) }); i >= 0 {
 		b = &all[i]
 		text = b.key()
@@ -158,7 +198,7 @@ func (s *Service) draftUnblock(ctx context.Context, now *configs.State, text str
 		return nil, err
 	}
 	t = cmp.Or(t, &target{}) // A class can be removed even if its device is ambiguous.
-	index := indexBlocks(now.Config)
+	index := indexBlocks(d.Config)
 	b = cmp.Or(b, t.blockIn(index))
 	ofVendor := index.ofVendor(t.identifiers)
 	if b == nil && ofVendor != nil {
@@ -169,31 +209,29 @@ func (s *Service) draftUnblock(ctx context.Context, now *configs.State, text str
 		return nil, api.ErrNotFound("block", t.first().String(), "not in the list of blocked "+
 			"devices: if a class of your own ignores the device, change that class in the configuration")
 	}
-	source, edited := b.at.Remove(now.Source)
-	if err := checkDraft(now.Config, source, edited, b, ""); err != nil {
-		return nil, err
-	}
-	if source, err = configs.DraftFor(ctx, now, source); err != nil {
+	notes := unblockNotes(d.Config, b, ofVendor, t.known)
+	source, edited := b.at.Remove(d.source())
+	if err := d.accept(source, edited, b, ""); err != nil {
 		return nil, err
 	}
 	return &adminv1.DraftDeviceBlockResponse{
-		Source:   source,
-		Revision: now.Revision,
-		Block:    b.message(),
-		Notes:    unblockNotes(now.Config, b, ofVendor, t.known),
-		Comment:  "unblock " + b.key(),
+		Block:   b.message(),
+		Notes:   notes,
+		Comment: "unblock " + b.key(),
 	}, nil
 }
 
-// checkDraft returns an error unless source was edited, is valid, and differs from old only in the class of
-// b. That class must have this test, or be absent if test is empty.
-func checkDraft(old *config.Config, source string, edited bool, b *block, test string) error {
+// accept makes source the main text of d, if it was edited, is valid, and differs only in the class of b.
+// That class must have this test, or be absent if test is empty.
+func (d *blockDraft) accept(source string, edited bool, b *block, test string) error {
+	old := d.Config
 	byHand := api.ErrState("TEXT", "config", fmt.Sprintf("the class %s cannot be changed here, because of the "+
 		"layout of the configuration text: change it in the text", b.class))
 	if !edited {
 		return byHand
 	}
-	c, problems := configfile.Decode("config", []byte(source), configs.AcceptAfter(old))
+	c, problems := d.Site(d.now).Decode([]configfile.File{{Name: "config", Text: source}}, nil,
+		configs.AcceptAfter(old))
 	if len(problems) > 0 {
 		return api.ErrState("STATE", b.class, fmt.Sprintf("after this change of the class %s, the configuration "+
 			"would be invalid: %s: %s", b.class, problems[0].Path, problems[0].Text))
@@ -208,6 +246,7 @@ func checkDraft(old *config.Config, source string, edited bool, b *block, test s
 	if written != test || slices.ContainsFunc(config.Diff(old, c, nil).Changes, elsewhere) {
 		return byHand
 	}
+	d.Next = d.With(c, "", source)
 	return nil
 }
 

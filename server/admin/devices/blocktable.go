@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/api"
 	"port67/server/admin/configs"
 	"port67/server/admin/devicetable"
+	"port67/storage/config"
 	"port67/storage/config/blocklist"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -21,17 +21,16 @@ import (
 const tableNote = "The devices can use their running leases, but cannot renew them. " + cardsOnlyNote
 
 // draftTable adds a block for each row of a table. reason is for the rows that have none.
-func (s *Service) draftTable(ctx context.Context, now *configs.State, table []byte, reason string,
+func (s *Service) draftTable(ctx context.Context, d *blockDraft, table []byte, reason string,
 ) (*adminv1.DraftDeviceBlockResponse, error) {
 	rows, remarks, err := devicetable.ReadBlocks(table)
 	if err != nil {
 		return nil, api.ErrField("table", "%v", err)
 	}
-	resp := &adminv1.DraftDeviceBlockResponse{Revision: now.Revision, Notes: remarks}
-	c := *now.Config
-	c.Classes = slices.Clip(c.Classes)
-	names := blocklist.NamesIn(&c)
-	blocked := blocklist.All(&c)
+	resp := &adminv1.DraftDeviceBlockResponse{Notes: remarks}
+	names := blocklist.NamesIn(d.Config)
+	blocked := blocklist.All(d.Config)
+	var added []config.Class
 	var repeated []int
 	for _, row := range rows {
 		if blocked[row.ID] {
@@ -43,10 +42,11 @@ func (s *Service) draftTable(ctx context.Context, now *configs.State, table []by
 		}
 		blocked[row.ID] = true
 		class := names.NewClass(row.ID, cmp.Or(row.Reason, reason))
-		c.Classes = append(c.Classes, class)
+		added = append(added, class)
 		b, _ := blockOf(&class)
 		resp.AddedBlocks = append(resp.AddedBlocks, b.message())
 	}
+	c := d.Config.WithClasses(added)
 	if problems := c.Validate(); len(problems) > 0 {
 		return nil, api.ErrField("table", "too many blocks for one configuration (%s: %s): remove rows, or "+
 			"combine them into vendor prefixes", problems[0].Path, problems[0].Text)
@@ -54,20 +54,18 @@ func (s *Service) draftTable(ctx context.Context, now *configs.State, table []by
 	if len(repeated) > 0 {
 		resp.Notes = append(resp.Notes, describeRepeated(repeated))
 	}
-	source := now.Source
+	source := d.source()
 	if n := len(resp.GetAddedBlocks()); n > 0 {
 		if err := configs.ReserveText(ctx, string(table), classPerRow); err != nil {
 			return nil, err
 		}
-		if source, err = configfile.AppendClasses(source, now.Config, &c); err != nil {
+		if source, err = configfile.AppendClasses(source, d.Config, c); err != nil {
 			return nil, err
 		}
 		resp.Notes = append(resp.Notes, tableNote)
 		resp.Comment = "add " + humanize.Count(n) + humanize.Plural(n, " block", " blocks") + " from a table"
 	}
-	if resp.Source, err = configs.DraftFor(ctx, now, source); err != nil {
-		return nil, err
-	}
+	d.Next = d.With(c, "", source)
 	return resp, nil
 }
 

@@ -13,6 +13,7 @@
 //	infoblox.go  the kinds of rows in an export of Infoblox
 //	leases.go    the rows of a list of leases that give reservations
 //	blocks.go    a table of devices to block → its rows
+//	subnets.go   a table of subnets → the requests that add them
 //	write.go     reservations → a table that Read accepts
 //	config.go    the configuration of another server → reservations
 //

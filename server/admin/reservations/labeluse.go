@@ -71,6 +71,9 @@ func labelsOfReplies(c *config.Compiled) (keys []string) {
 	}
 	file := c.Config
 	level(&file.Settings)
+	for i := range file.Parts {
+		level(&file.Parts[i].Settings)
+	}
 	for i := range file.Classes {
 		level(&file.Classes[i].Settings)
 	}

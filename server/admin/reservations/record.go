@@ -455,7 +455,7 @@ func (s *Service) createRecord(ctx context.Context, req *adminv1.CreateReservati
 	made, err := s.changeRecord(ctx, change, req.GetComment(), req.GetValidateOnly())
 	resp := &adminv1.CreateReservationResponse{Reservation: made, Revision: now.Revision}
 	if err == nil && req.GetComment() != "" && req.GetSettings() == "" && !req.GetValidateOnly() {
-		resp.Revision = s.commentRevision(ctx, now.Source, req.GetComment())
+		resp.Revision = s.commentRevision(ctx, now, req.GetComment())
 	}
 	return resp, err
 }

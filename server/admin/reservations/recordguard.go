@@ -72,7 +72,7 @@ func (s *Service) checkGuard(ctx context.Context, old *reservation.Record, seen 
 	switch {
 	case err != nil:
 		return nil, err
-	case g.expected != nil && *g.expected != now.Revision:
+	case g.expected != nil && !now.Part("").IsAt(*g.expected):
 		return nil, api.ErrRevision(*g.expected, now.Revision)
 	}
 	name := "reservation for " + displayName(old)
@@ -87,10 +87,10 @@ func (s *Service) checkGuard(ctx context.Context, old *reservation.Record, seen 
 	return &now, nil
 }
 
-// changedSince reports whether a record was changed after the current revision was written. Its creation is
-// not a change. Times have whole seconds, so the order within one second is taken from the audit trail.
+// changedSince reports whether a record was changed after the main text was written. Its creation is not a
+// change. Times have whole seconds, so the order within one second is taken from the audit trail.
 func (s *Service) changedSince(now *configs.State, r *reservation.Record) bool {
-	written, _ := configs.RevisionIn(now.History, now.Revision)
+	written := now.Part("").Current()
 	at, changed := r.Changed.At, r.Changed != r.Created
 	if at < written.At || at > written.At && changed {
 		return at > written.At
@@ -116,9 +116,9 @@ func (s *Service) changedSince(now *configs.State, r *reservation.Record) bool {
 const commentTries = 5
 
 // commentRevision writes the revision for an addition with a comment, and returns its number, or 0 after a
-// failure (design/configuration.md#record-or-file). source is the text of the configuration.
-func (s *Service) commentRevision(ctx context.Context, source, comment string) uint64 {
-	if configs.ReserveText(ctx, source, configs.ToApply) != nil {
+// failure (design/configuration.md#record-or-file).
+func (s *Service) commentRevision(ctx context.Context, seen *configs.State, comment string) uint64 {
+	if seen.ReserveAll(ctx, configs.ToApply) != nil {
 		return 0
 	}
 	for range commentTries {
@@ -133,12 +133,11 @@ func (s *Service) commentRevision(ctx context.Context, source, comment string) u
 	return 0
 }
 
-// repeatRevision writes the current configuration as a new revision, and returns its number, or 0 after a
+// repeatRevision writes the current main text as a new revision, and returns its number, or 0 after a
 // failure. A failure is harmless, because the next guarded change is then refused and writes the revision.
 func (s *Service) repeatRevision(ctx context.Context, now *configs.State, comment string) uint64 {
-	stored, _ := configs.RevisionIn(now.History, now.Revision)
 	r, err := s.Propose(ctx, api.SubjectConfig, storage.SetConfig{
-		Expected: now.Revision, Config: now.Config, Source: stored.Source,
+		Expected: now.Revision, Config: now.Config, Source: now.Part("").Current().Source,
 		Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
 	})
 	if err != nil {

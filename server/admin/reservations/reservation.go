@@ -258,31 +258,29 @@ func (s *Service) edit(ctx context.Context, expected *uint64, comment string, va
 	f func(*config.Config) (configfile.Edit, error),
 ) (uint64, bool, error) {
 	return s.revise(ctx, expected, comment, validateOnly,
-		func(present configs.Next) (configs.Next, error) { return edited(present, f) })
+		func(now *configs.State) (configs.Next, error) { return edited(now, now.Next(), f) })
 }
 
 // revise applies the configuration that f makes of the current one.
 func (s *Service) revise(ctx context.Context, expected *uint64, comment string, validateOnly bool,
-	f func(configs.Next) (configs.Next, error),
+	f func(*configs.State) (configs.Next, error),
 ) (uint64, bool, error) {
-	now, err := configs.Current(ctx, s.Backend, true)
-	if err == nil { // Otherwise Set reports the error.
-		if err := configs.ReserveText(ctx, now.Source, configs.ToApply); err != nil {
-			return 0, false, err
-		}
-	}
 	return configs.Set(ctx, s.Backend, expected, comment, validateOnly,
-		func(now *configs.State) (configs.Next, error) {
+		func(ctx context.Context, now *configs.State) (configs.Next, error) {
 			if now.Config == nil {
 				return configs.Next{}, api.ErrState("STATE", "config", "no configuration yet: apply one")
 			}
-			return f(configs.Next{Config: now.Config, Source: now.Source})
+			if err := now.ReserveAll(ctx, configs.ToApply); err != nil {
+				return configs.Next{}, err
+			}
+			return f(now)
 		})
 }
 
-// edited returns a copy of a configuration and its text, with the change that f makes.
-func edited(now configs.Next, f func(*config.Config) (configfile.Edit, error)) (configs.Next, error) {
-	c, err := copyOf(now.Config)
+// edited returns a copy of a configuration and its texts, with the change that f makes.
+func edited(now *configs.State, present configs.Next, f func(*config.Config) (configfile.Edit, error),
+) (configs.Next, error) {
+	c, err := copyOf(present.Config)
 	if err != nil {
 		return configs.Next{}, err
 	}
@@ -293,8 +291,9 @@ func edited(now configs.Next, f func(*config.Config) (configfile.Edit, error)) (
 	if problems := c.Validate(); len(problems) > 0 {
 		return configs.Next{}, api.ErrInvalid(problems)
 	}
-	source, err := change.Rewrite(now.Source, now.Config, c)
-	return configs.Next{Config: c, Source: source}, err
+	part := change.PartIn(c)
+	source, err := change.Rewrite(present.Source(now, part), present.Config, c)
+	return present.With(c, part, source), err
 }
 
 // copyOf returns a copy of c that shares no memory with c.
@@ -417,8 +416,8 @@ func (s *Service) updateInFile(ctx context.Context, req *adminv1.UpdateReservati
 		return in.Edit(c, len(*in.List)-1, configfile.Add), nil
 	}
 	resp.Revision, _, err = s.revise(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
-		func(present configs.Next) (configs.Next, error) {
-			next, err := edited(present, func(c *config.Config) (configfile.Edit, error) {
+		func(present *configs.State) (configs.Next, error) {
+			next, err := edited(present, present.Next(), func(c *config.Config) (configfile.Edit, error) {
 				edit, err := change(c)
 				if to != from {
 					edit.Kind = configfile.Delete
@@ -428,7 +427,7 @@ func (s *Service) updateInFile(ctx context.Context, req *adminv1.UpdateReservati
 			if err != nil || to == from {
 				return next, err
 			}
-			return edited(next, arrive)
+			return edited(present, next, arrive)
 		})
 	return resp, err
 }

@@ -152,7 +152,7 @@ func (s *Service) addToFile(ctx context.Context, rows []*sheetRow, validateOnly 
 	}
 	conf, _ := s.inForce()
 	_, _, err := s.revise(ctx, nil, "import a table of reservations", validateOnly,
-		func(present configs.Next) (configs.Next, error) {
+		func(present *configs.State) (configs.Next, error) {
 			c, err := copyOf(present.Config)
 			if err == nil {
 				err = s.addRows(ctx, conf, c, rows)
@@ -160,8 +160,27 @@ func (s *Service) addToFile(ctx context.Context, rows []*sheetRow, validateOnly 
 			if err != nil {
 				return configs.Next{}, err
 			}
-			source, err := configfile.AppendReservations(present.Source, present.Config, c)
-			return configs.Next{Config: c, Source: source}, err
+			return withAppended(present, c)
 		})
 	return err
+}
+
+// withAppended returns c with its texts. c has the current configuration, and further reservations in
+// subnets.
+func withAppended(now *configs.State, c *config.Config) (configs.Next, error) {
+	next := now.Next()
+	written := map[string]bool{}
+	for i := range c.Subnets {
+		part := c.Subnets[i].Part
+		if written[part] || len(c.Subnets[i].Reservations) == len(now.Config.Subnets[i].Reservations) {
+			continue
+		}
+		written[part] = true
+		source, err := configfile.AppendReservations(now.Source(part), part, now.Config, c)
+		if err != nil {
+			return next, err
+		}
+		next = next.With(c, part, source)
+	}
+	return next, nil
 }

@@ -8,6 +8,7 @@ import (
 	"port67/server/admin/alarms"
 	"port67/server/admin/api"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -28,14 +29,15 @@ func (s *Sources) ReportSync(ctx context.Context, req *adminv1.ReportSyncRequest
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.syncState(ctx)
+	part := config.PartNamed(req.GetPart())
+	state, err := s.syncState(ctx, part)
 	if err != nil {
 		return nil, err
 	}
 	if req.GetValidateOnly() || !alarms.SyncNeedsNote(s.Records.Backend, state, run) {
 		return &adminv1.ReportSyncResponse{}, nil
 	}
-	return &adminv1.ReportSyncResponse{}, s.Records.commitNote(ctx, storage.NoteSync{Run: run})
+	return &adminv1.ReportSyncResponse{}, s.Records.commitNote(ctx, storage.NoteSync{Part: part, Run: run})
 }
 
 // syncRunOf validates a report, and returns it in the form that the cluster stores.
@@ -61,22 +63,32 @@ func syncRunOf(req *adminv1.ReportSyncRequest) (storage.SyncRun, error) {
 // ForgetSync deletes the stored result.
 func (s *Sources) ForgetSync(ctx context.Context, req *adminv1.ForgetSyncRequest,
 ) (*adminv1.ForgetSyncResponse, error) {
-	_, err := s.syncState(ctx)
+	part := config.PartNamed(req.GetPart())
+	state, err := s.syncState(ctx, part)
+	if err == nil && part != "" && state == (storage.SyncState{}) {
+		err = api.ErrNotFound("part", part, "the cluster knows no run of dhcpctl sync for this part")
+	}
 	if err == nil && !req.GetValidateOnly() {
-		_, err = s.Records.Propose(ctx, syncSubject, storage.NoteSync{Forget: true})
+		_, err = s.Records.Propose(ctx, syncSubject, storage.NoteSync{Part: part, Forget: true})
 	}
 	return &adminv1.ForgetSyncResponse{}, err
 }
 
-// syncState returns the stored result, even if another node has just committed it. It fails if the feature
+// syncState returns the result of a part, even if another node has just committed it. It fails if the feature
 // level is too low for such results.
-func (s *Sources) syncState(ctx context.Context) (state storage.SyncState, err error) {
+func (s *Sources) syncState(ctx context.Context, part string) (state storage.SyncState, err error) {
+	if why := config.CheckPartName(part); part != "" && why != "" {
+		return state, api.ErrField("part", "%s", why)
+	}
+	if err := api.MayWritePart(ctx, part); err != nil {
+		return state, err
+	}
 	if err := s.Records.Barrier(ctx); err != nil {
 		return state, err
 	}
-	if r, beyond := storage.Beyond(storage.NoteSync{}, s.Records.Cluster.Level()); beyond {
+	if r, beyond := storage.Beyond(storage.NoteSync{Part: part}, s.Records.Cluster.Level()); beyond {
 		return state, api.ErrRefusal("sync", r)
 	}
-	s.Records.Cluster.Read(func(v storage.View) { state = v.Sync() })
+	s.Records.Cluster.Read(func(v storage.View) { state = v.Part(part).Sync() })
 	return state, nil
 }

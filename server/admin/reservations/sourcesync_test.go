@@ -39,7 +39,7 @@ func (r *syncRig) Wall(i lease.Instant) time.Time {
 }
 
 func (r *syncRig) state() (s storage.SyncState) {
-	r.Read(func(v storage.View) { s = v.Sync() })
+	r.Read(func(v storage.View) { s = v.Part("").Sync() })
 	return s
 }
 

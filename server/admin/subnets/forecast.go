@@ -33,9 +33,10 @@ const (
 	forecastReach   = 10
 )
 
-// UsageHistory holds the usage samples of every subnet since this node started. It is kept only in memory, so
-// it is empty after a restart.
+// UsageHistory holds the usage samples of every subnet since this node started. They are kept only in memory,
+// so a restart leaves only the Peaks.
 type UsageHistory struct {
+	Peaks Peaks
 	begin time.Time
 
 	mu  sync.Mutex
@@ -66,16 +67,21 @@ func NewUsageHistory(now func() time.Time) *UsageHistory {
 	return &UsageHistory{begin: now(), of: map[usageKey]*series{}, now: now}
 }
 
-// Run takes samples until ctx ends.
-func (u *UsageHistory) Run(ctx context.Context, cluster api.Cluster) error {
+// Run takes samples until ctx ends. It saves no peaks while optional files must not grow.
+func (u *UsageHistory) Run(ctx context.Context, cluster api.Cluster, diskTight func() bool) error {
 	ticker := time.NewTicker(sampleEvery)
 	defer ticker.Stop()
 	for {
 		u.sample(cluster)
 		select {
 		case <-ctx.Done():
-			return nil
 		case <-ticker.C:
+		}
+		if !diskTight() {
+			u.Peaks.save(u.now(), ctx.Err() != nil)
+		}
+		if ctx.Err() != nil {
+			return nil
 		}
 	}
 }
@@ -111,7 +117,12 @@ func usages(cluster api.Cluster) iter.Seq2[netip.Prefix, *adminv1.Usage] {
 // sample records the usage of every subnet and pool.
 func (u *UsageHistory) sample(cluster api.Cluster) {
 	present := map[usageKey]bool{}
+	st := cluster.Status()
+	isCurrent := st.Leader != "" && st.Unapplied == 0 // Otherwise the usage may be that of another time.
 	for prefix, use := range usages(cluster) {
+		if isCurrent {
+			u.Peaks.record(prefix, use.GetUsed(), u.now())
+		}
 		present[usageKey{subnet: prefix}] = true
 		u.record(usageKey{subnet: prefix}, use.GetSize(), use.GetUsed())
 	}

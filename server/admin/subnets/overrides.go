@@ -28,8 +28,9 @@ func overridesOf(c *config.Compiled, sub *config.CompiledSubnet) (out []*adminv1
 		inner = append(inner, config.Level{Name: "pool " + p.Range.String(), Settings: &p.Settings})
 	}
 	for i := range c.Config.Classes {
-		class := &c.Config.Classes[i]
-		inner = append(inner, config.Level{Name: "class " + class.Name, Settings: &class.Settings})
+		if class := &c.Config.Classes[i]; c.IsClassOn(sub.Link, class.Name) {
+			inner = append(inner, config.Level{Name: "class " + class.Name, Settings: &class.Settings})
+		}
 	}
 	for _, l := range inner {
 		out = append(out, r.common(l)...)

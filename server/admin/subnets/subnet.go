@@ -92,6 +92,7 @@ func (s *Service) subnetOf(v storage.View, sub *config.CompiledSubnet) *adminv1.
 		Prefix:           sub.Prefix.String(),
 		Name:             sub.Name,
 		Note:             sub.Note,
+		Part:             sub.Part,
 		KeaId:            sub.KeaNumber(),
 		Usage:            usageOfAll(v, sub),
 		ReservationCount: int32(len(sub.Reservations) + v.Reservations().Within(sub.Prefix)),
@@ -120,10 +121,12 @@ func (s *Service) subnetOf(v storage.View, sub *config.CompiledSubnet) *adminv1.
 	for _, d := range sub.Delegating() {
 		p := poolOf(v, d.Pools[0])
 		p.Forecast = s.Uses.forecast(d.Prefix, p.GetUsage())
+		p.Peak = s.Uses.Peaks.peak(d.Prefix, p.GetUsage().GetUsed(), s.Uses.now())
 		out.Pools = append(out.Pools, p)
 	}
 	out.Shortages = shortagesOf(v, sub)
 	out.Forecast = s.Uses.forecast(sub.Prefix, out.Usage)
+	out.Peak = s.Uses.Peaks.peak(sub.Prefix, out.GetUsage().GetUsed(), s.Uses.now())
 	return out
 }
 

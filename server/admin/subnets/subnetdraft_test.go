@@ -145,9 +145,6 @@ func TestDraftSubnet_Change(t *testing.T) {
 		"routers": {Routers: []string{"router"}}, "dns_servers": {DnsServers: []string{"10.67.0.53]"}}, "pools": {},
 	} {
 		req.Prefix, req.UpdateMask = "10.67.0.0/16", mask(field)
-		if field == "pools" {
-			field = "update_mask"
-		}
 		_, err := api.DraftSubnet(admintest.Deadline(t), req)
 		admintest.WantField(t, err, field)
 	}

@@ -176,6 +176,11 @@ func (c *compiler) noOption(of string, v ref.Val) string {
 // noMember returns the reason why class i cannot refer to the class name, or "".
 func (c *compiler) noMember(i int, name string) string {
 	above := config.ReadyMade()
+	if base, _ := config.TemplateOf(name); c.above[base] != nil {
+		if why := config.ForeignClass(c.config.Classes[i].Part, c.above[base]); why != "" {
+			return why
+		}
+	}
 	if c.above[name] != nil || slices.Contains(above, name) {
 		return ""
 	}

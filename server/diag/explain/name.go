@@ -51,8 +51,10 @@ func whyNameless(v storage.View, sub *config.CompiledSubnet, c *storage.Client, 
 			sub.Prefix)
 	case c.Unnamed:
 		return "the client asks not to be registered; to give it a name, reserve its address with a hostname"
+	case conf.OwnName(label) == "" && sub.Effective.NamePrefix != "":
+		return "its generated name is reserved, or a DNS server refuses it; see dhcpctl name list --troubled"
 	case label == "":
-		return "the client sends no host name; reserve its address with a hostname"
+		return "the client sends no host name; reserve its address with a hostname, or set ddns.generate"
 	}
 	if reserved := conf.ReservedName(name); len(reserved) > 0 {
 		return fmt.Sprintf("%s is reserved for %s", name, reserved[0].Address)

@@ -250,6 +250,9 @@ func (x *Explanation) optionFrom(levels []config.Level, code uint8) string {
 	case opt4.SubnetMask, opt4.Broadcast:
 		return "the subnet's prefix"
 	case opt4.Hostname:
+		if x.Trace.Decision.Config.GeneratesNames() {
+			return "host name of the reservation, or else ddns.generate"
+		}
 		return "host name of the reservation"
 	case opt4.TFTPServer:
 		if x.Trace.Effective != nil && x.Trace.Effective.ServerName == "" {

@@ -18,8 +18,12 @@ import (
 type leaseAt func(netip.Addr) (lease.Lease, bool)
 
 // claimed returns the name that lease l claims, or "". The name that is reserved for the address comes first,
-// then the name that is reserved for the device, then the name that the client sent.
+// then the name that is reserved for the device, then the name that the client sent, and last a generated
+// name.
 func (s *Basis) claimed(l *lease.Lease, at leaseAt) string {
+	if name := s.config.GeneratedName(l); name != "" { // It is empty if any other rule applies.
+		return name
+	}
 	if !s.devices {
 		return s.config.NameOf(l.Addr, l.Hostname)
 	}
@@ -68,8 +72,12 @@ func (s *Basis) otherProtocol(a netip.Addr, hostname string) (string, []*config.
 func (s *Basis) candidates(v storage.View, label string, limit int) []lease.Lease {
 	all, _ := v.BoundLeasesHaving(lease.ByName, label, limit)
 	keys := s.config.DevicesCalled(label)
-	if !s.devices || len(keys) == 0 {
+	a, generated := s.config.GeneratedFrom(label)
+	if !s.devices || len(keys) == 0 && !generated {
 		return all
+	}
+	if l, ok := v.Lease(a); ok && generated {
+		all = append(all, l)
 	}
 	for _, k := range keys {
 		all = append(all, v.LeasesOfDevice(k)...)

@@ -68,7 +68,7 @@ func (r *run) newKinds() *kinds {
 	}
 	for _, v := range k.views {
 		c := v.Config()
-		if c.Quotas != nil || c.ReservesClasses() || len(v.Waits().All()) > 0 {
+		if c.Quotas != nil || c.ReservesClasses() || c.GeneratesNames() || len(v.Waits().All()) > 0 {
 			return nil
 		}
 		k.trusts = k.trusts && len(c.Config.Relays) == 0 && reflect.ValueOf(c.Config.RelayTrust).IsZero()

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"strings"
 
 	"port67/storage/config"
 )
@@ -53,7 +54,9 @@ func CompareLinks(old, next *config.Compiled) *Links {
 
 // sameSite reports whether everything is equal that is not per link, and no limit connects the links.
 func sameSite(old, next *config.Compiled) bool {
-	was, is := *old.Config, *next.Config
+	was, is := *old.Config.TextOf(""), *next.Config.TextOf("")
+	was.OptionDefinitions, is.OptionDefinitions = old.Config.OptionDefinitions, next.Config.OptionDefinitions
+	was.OptionSpaces, is.OptionSpaces = old.Config.OptionSpaces, next.Config.OptionSpaces
 	for _, c := range []*config.Config{&was, &is} {
 		c.Subnets = nil
 		c.SharedNetworks = nil
@@ -64,9 +67,15 @@ func sameSite(old, next *config.Compiled) bool {
 
 // siteFacts returns the facts about the whole site that a single subnet or reservation can change.
 func siteFacts(c *config.Compiled) []any {
+	everywhere := func(classes []string) string {
+		return strings.Join(slices.DeleteFunc(slices.Clone(classes), func(name string) bool {
+			return !c.IsClassOn(nil, name)
+		}), "\n")
+	}
 	return []any{
-		c.Named, c.ReservingTemplates, c.ReservesClasses(), c.Patient, c.Pressure, c.Probes(), c.Boots,
-		c.Config.ServesWithoutQuorum(), len(c.NameDomains()) > 0,
+		everywhere(c.Named), everywhere(c.ReservingTemplates), c.ReservesClasses(), c.Patient, c.Pressure,
+		c.Probes(), c.Boots,
+		c.Config.ServesWithoutQuorum(), len(c.NameDomains()) > 0, c.NamePrefixes(),
 	}
 }
 
@@ -81,8 +90,21 @@ func same(a, b *config.Config) bool {
 	return errA == nil && errB == nil && bytes.Equal(x, y)
 }
 
-// partsOf returns a function that returns a link's own part of c.
-func partsOf(c *config.Compiled) func(link string) *config.Config {
+// editedParts returns the named parts of next whose own settings or classes differ. They concern all links of
+// the part.
+func editedParts(old, next *config.Config) map[string]bool {
+	edited := map[string]bool{}
+	for i := range next.Parts {
+		name := next.Parts[i].Name
+		was, is := old.TextOf(name), next.TextOf(name)
+		edited[name] = !same(&config.Config{Settings: was.Settings, Classes: was.Classes},
+			&config.Config{Settings: is.Settings, Classes: is.Classes})
+	}
+	return edited
+}
+
+// ownKeysOf returns a function that returns the subnets and the shared network of a link.
+func ownKeysOf(c *config.Compiled) func(link string) *config.Config {
 	networks := map[netip.Prefix][]config.SharedNetwork{}
 	for i := range c.Config.SharedNetworks {
 		for _, p := range c.Config.SharedNetworks[i].Subnets {
@@ -113,9 +135,15 @@ func subnetsOf(c *config.Compiled, link string) []*config.CompiledSubnet {
 // compareLinks finds the edited links.
 func (t *Links) compareLinks() {
 	old, next := t.both[0], t.both[1]
-	before, after := partsOf(old), partsOf(next)
+	before, after := ownKeysOf(old), ownKeysOf(next)
+	edited := editedParts(old.Config, next.Config)
 	compare := func(link string) {
 		was, is := before(link), after(link)
+		if len(is.Subnets) > 0 && edited[is.Subnets[0].Part] {
+			t.edited[link] = true
+			t.noteSharedValues(link)
+			return
+		}
 		if same(was, is) {
 			return
 		}

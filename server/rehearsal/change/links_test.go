@@ -23,7 +23,7 @@ func TestCompare_KnowsEverythingThatLinksShare(t *testing.T) {
 			// touches the links.
 			`bySubnet listed byInterface byInterfaceID byRelay byServiceAddr serverIDs names hosts ` +
 			// They only index what belongs to one link.
-			`Links byLink Ceilings withPrefix probed steps used byPlace reserved ` +
+			`Links byLink Ceilings partOfClass withPrefix probed steps used byPlace reserved ` +
 			// They do not affect the answer to a DHCP message.
 			`BootFiles bootSources loaded byRARP`)
 	for field := range reflect.TypeFor[config.Compiled]().Fields() {

@@ -101,7 +101,7 @@ func (n Names) NewClass(id Identifier, reason string) config.Class {
 // Read returns the identifiers that a class blocks, and the reason. It returns no identifiers for a class of
 // the user, and for a block whose test was given another form.
 func Read(c *config.Class) (ids []Identifier, reason string) {
-	if !c.Ignore || !strings.HasPrefix(c.Name, Prefix) {
+	if !c.Ignore || !strings.HasPrefix(c.Name, Prefix) || c.Part != "" { // A block applies on all links.
 		return nil, ""
 	}
 	test, reason, _ := strings.Cut(strings.TrimSpace(c.Test), reasonMark)

@@ -56,6 +56,7 @@ http:
 
     - {selector: port67.admin.v1.ConfigService.GetConfig, get: /v1/config}
     - {selector: port67.admin.v1.ConfigService.ListRevisions, get: /v1/config/revisions}
+    - {selector: port67.admin.v1.ConfigService.ListConfigParts, get: /v1/config/parts}
     - {selector: port67.admin.v1.ConfigService.DiffConfig, post: "/v1/config:diff", body: "*"}
     - {selector: port67.admin.v1.ConfigService.ApplyConfig, post: "/v1/config:apply", body: "*"}
     - {selector: port67.admin.v1.ConfigService.RollbackConfig, post: "/v1/config:rollback", body: "*"}
