@@ -30,6 +30,10 @@ type cluster struct {
 	reservations adminv1.ReservationServiceClient
 	subnets      adminv1.SubnetServiceClient
 	leases       adminv1.LeaseServiceClient
+	configs      adminv1.ConfigServiceClient
+
+	// configuring allows one change of a part at a time, so that each preview includes the earlier changes.
+	configuring sync.Mutex
 
 	mu sync.Mutex
 	// known caches all reservations. It is nil before the first lookup and after each change. Terraform reads
@@ -39,8 +43,10 @@ type cluster struct {
 
 func newCluster(conn grpc.ClientConnInterface) *cluster {
 	return &cluster{
-		reservations: adminv1.NewReservationServiceClient(conn), subnets: adminv1.NewSubnetServiceClient(conn),
-		leases: adminv1.NewLeaseServiceClient(conn),
+		reservations: adminv1.NewReservationServiceClient(conn),
+		subnets:      adminv1.NewSubnetServiceClient(conn),
+		leases:       adminv1.NewLeaseServiceClient(conn),
+		configs:      adminv1.NewConfigServiceClient(conn),
 	}
 }
 
@@ -95,9 +101,7 @@ func (c *cluster) change(ctx context.Context, change *adminv1.ReservationChange,
 	resp, err := c.reservations.ChangeReservations(ctx, &adminv1.ChangeReservationsRequest{
 		Changes: []*adminv1.ReservationChange{change},
 	})
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.known = nil
+	c.forgetReservations()
 	if err != nil {
 		return nil, err
 	}
@@ -105,6 +109,13 @@ func (c *cluster) change(ctx context.Context, change *adminv1.ReservationChange,
 		return nil, fmt.Errorf("the cluster returned %d reservations for one change", len(resp.GetReservations()))
 	}
 	return resp.GetReservations()[0], nil
+}
+
+// forgetReservations empties the cache after a change.
+func (c *cluster) forgetReservations() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.known = nil
 }
 
 // describeError converts an error into the summary and detail of a diagnostic.

@@ -1,5 +1,5 @@
-// Program terraform-provider-port67 lets Terraform and OpenTofu manage reservations in a cluster. It is a
-// separate module, so that the product does not depend on its libraries.
+// Program terraform-provider-port67 lets Terraform and OpenTofu manage the reservations of a cluster, and
+// parts of its configuration. It is a separate module, so that the product does not depend on its libraries.
 //
 //	main.go         the entry point
 //	provider.go     the provider's settings, and the connection to a cluster
@@ -7,6 +7,8 @@
 //	reservation.go  the resource port67_reservation
 //	model.go        its attributes, and their conversion to and from the API
 //	spelling.go     validation and normalization of values
+//	part.go         the resource port67_part
+//	partchange.go   its calls to the admin API, and the changes that need force
 //	lookup.go       data sources
 //
 // After "terraform import", the cluster records Terraform as the owner of a reservation only when Terraform

@@ -17,6 +17,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/storage"
 )
 
 // plugins is the folder in which make terraform has installed the provider for all tests.
@@ -45,6 +46,7 @@ type network struct {
 	cluster *admintest.Cluster
 	api     adminv1.ReservationServiceClient
 	access  adminv1.AccessServiceClient
+	configs adminv1.ConfigServiceClient
 	dir     string
 	environ []string
 	addr    string // the address of the node
@@ -54,7 +56,13 @@ type network struct {
 // newNetwork starts the API of a cluster with a few subnets.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
-	cluster := admintest.Sample(t)
+	return newNetworkAt(t, storage.Level)
+}
+
+// newNetworkAt is newNetwork for a cluster at a feature level.
+func newNetworkAt(t *testing.T, level uint32) *network {
+	t.Helper()
+	cluster := admintest.SampleAt(t, level)
 	if err := cluster.AddIPv6(); err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +94,7 @@ func newNetwork(t *testing.T) *network {
 	cert, key, ca := authority.Files(t, own)
 	n := &network{
 		T: t, cluster: cluster, api: adminv1.NewReservationServiceClient(conn), access: adminv1.NewAccessServiceClient(conn),
-		addr: s.Addr().String(), ca: ca,
+		addr: s.Addr().String(), ca: ca, configs: adminv1.NewConfigServiceClient(conn),
 	}
 	n.environ = append(os.Environ(), "DHCPCTL_SERVER="+n.addr, "DHCPCTL_CA="+ca, "DHCPCTL_CERT="+cert, "DHCPCTL_KEY="+key)
 	n.dir = n.folder()

@@ -52,8 +52,8 @@ func (port67) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider
 		return schema.StringAttribute{Optional: true, Sensitive: true, Description: description}
 	}
 	resp.Schema = schema.Schema{
-		Description: "Reservations and addresses of a Port67 cluster. Settings that you omit are read " +
-			"from the environment variables of dhcpctl.",
+		Description: "Reservations, addresses and parts of the configuration of a Port67 cluster. Settings " +
+			"that you omit are read from the environment variables of dhcpctl.",
 		Attributes: map[string]schema.Attribute{
 			"servers": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
@@ -193,7 +193,7 @@ func read(setting, value string) ([]byte, error) {
 
 // Resources implements provider.Provider.
 func (port67) Resources(context.Context) []func() resource.Resource {
-	return []func() resource.Resource{newReservations}
+	return []func() resource.Resource{newReservations, newParts}
 }
 
 // DataSources implements provider.Provider.
