@@ -142,6 +142,8 @@ function change(a) {
           "Press Change again to overwrite that change.");
     }
     const body = Object.fromEntries(names.map((name) => [name, wanted[name]]));
+    // Only an account that is restricted to subnets can have parts.
+    if (body.subnets?.length === 0 && now.parts.length) body.parts = [];
     await send.patch(at(a) + query({ expected_revision: now.revision }), body);
     const raised = names.includes("role") && isBelow(now.role, wanted.role);
     return (

@@ -2,9 +2,13 @@
 import { get, orEmpty } from "./api.js";
 import { el } from "./dom.js";
 
-/** @returns {Promise<string>} the text of the configuration in force, or no text if there is none */
-export async function currentText() {
-  const { revision } = await orEmpty(get("/v1/config"));
+/**
+ * currentText returns the text of a part that is in force, or no text if there is none.
+ * @param {string} part
+ * @returns {Promise<string>}
+ */
+export async function currentText(part) {
+  const { revision } = await orEmpty(get("/v1/config", { part }));
   return revision?.source ?? "";
 }
 

@@ -225,8 +225,10 @@ async function marksOfDay(signal) {
    */
   const [entries, { revisions }] = await Promise.all([
     pastAlarms(Date.now() - day, signal),
-    get("/v1/config/revisions", { stale: true }, signal).catch(() => ({ revisions: [] })),
+    get("/v1/config/revisions", { stale: true, all_parts: true }, signal).catch(() => ({ revisions: [] })),
   ]);
+  // A revision that has changed several parts is listed for each.
+  const distinct = revisions.filter((r, i) => r.revision !== revisions[i - 1]?.revision);
   return [
     ...entries.flatMap(({ alarm: a, end_time: end, spans }) =>
       (spans.length ? spans : [{ start_time: a.start_time, end_time: end ?? "" }]).map((s, i, list) => ({
@@ -236,7 +238,7 @@ async function marksOfDay(signal) {
         text: a.title,
       })),
     ),
-    ...revisions.map((r) => ({
+    ...distinct.map((r) => ({
       from: Date.parse(r.create_time),
       to: Date.parse(r.create_time),
       tone: "config",

@@ -25,9 +25,9 @@ const synonyms = {
 /**
  * optionsOf fetches the options that a subnet or one of its pools can set, with their current values, and the
  * settings that it inherits.
- * @type {(prefix: string, pool?: string, global?: boolean) => Promise<Known>}
+ * @type {(prefix: string, pool?: string, global?: boolean, part?: string) => Promise<Known>}
  */
-export const optionsOf = (prefix, pool, global) => get("/v1/options", { prefix, pool, global });
+export const optionsOf = (prefix, pool, global, part) => get("/v1/options", { prefix, pool, global, part });
 
 /**
  * optionValues returns the form data for the options that have a value, except for those named in except.

@@ -6,6 +6,7 @@ import { ask } from "./dialog.js";
 import { count, el, field, fill, many, person } from "./dom.js";
 import { pageOf } from "./links.js";
 import { manual } from "./manual.js";
+import { mainPart, partOf } from "./parts.js";
 import { renewed } from "./rebase.js";
 import { rehearsal } from "./rehearsal.js";
 import { table } from "./table.js";
@@ -14,6 +15,7 @@ import { table } from "./table.js";
  * @typedef {object} Diff A DiffConfigResponse of the API.
  * @property {string} revision
  * @property {string} base_revision
+ * @property {string[]} [parts]
  * @property {{kind: string, path: string, text: string}[]} changes
  * @property {{kind: string, path: string, text: string, author: string, revision: string,
  *   outside_file?: boolean}[]} overwritten
@@ -74,7 +76,7 @@ export function preview(change, comment = "", refreshed = false) {
       if (!isOvertaken(e) || send.signal.aborted) throw e;
       const fresh = await renewed(change);
       if (!fresh) return "The configuration already contains this change.";
-      const current = change.current == null ? undefined : await currentText();
+      const current = change.current == null ? undefined : await currentText(partOf(fresh.diff ?? diff));
       send.signal.throwIfAborted();
       return async () => {
         next = preview({ ...change, ...fresh, current }, values.comment, true);
@@ -136,7 +138,7 @@ function show({ title, request, diff, action, note, current, grave }, act, comme
       clients,
       lost,
       changes(diff),
-      lines && [el("h2", {}, "In the text"), lines],
+      lines && [el("h2", {}, "In the text", partOf(diff) !== mainPart && ` of part ${partOf(diff)}`), lines],
       el("p", {},
         manual("operations/configuration.md#which-clients-would-notice", "How to read this preview"))),
     action,

@@ -2,12 +2,13 @@
 // meanwhile (design/admin.md#concurrent-edits-in-forms).
 import { consult, get, Refused } from "./api.js";
 import { merge } from "./merge.js";
+import { partOf } from "./parts.js";
 
 /** @typedef {import("./preview.js").Change} Change */
 /** @typedef {import("./preview.js").Diff} Diff */
 /**
  * @typedef {{source?: string, name?: string, expected_revision?: string, rollback_revision?: string,
- *   interactive?: boolean}} Request
+ *   rollback_part?: string, interactive?: boolean}} Request
  *   A DiffConfigRequest of the API.
  */
 
@@ -16,8 +17,8 @@ const heading = /^# Revision \d+ of the configuration.*\n/;
 /** @type {(request: Request) => Promise<Diff>} */
 export const compared = (request) => consult("/v1/config:diff", { ...request, changes_only: true });
 
-/** @type {(revision?: string) => Promise<{revision: string, source: string}>} */
-const stored = async (revision) => (await get("/v1/config", { revision })).revision;
+/** @type {(part: string, revision: string) => Promise<{revision: string, source: string}>} */
+const stored = async (part, revision) => (await get("/v1/config", { part, revision })).revision;
 
 /**
  * rebased returns the request and its diff for a change that was written for the revision base. If the texts
@@ -31,7 +32,8 @@ export async function rebased(plain, base) {
   const { request } = plain;
   if (!request.source) return plain;
   try {
-    const texts = await Promise.all([stored(base), stored(plain.diff.revision)]);
+    const part = partOf(plain.diff);
+    const texts = await Promise.all([stored(part, base), stored(part, plain.diff.revision)]);
     const [old, theirs] = texts.map((r) => r.source.replace(heading, ""));
     // The text keeps its heading, so that the node still reports the fields that both have changed.
     const first = request.source.match(heading)?.[0] ?? "";
@@ -48,8 +50,8 @@ export async function rebased(plain, base) {
 }
 
 /**
- * renewed returns the parts of a change that differ after another revision has come first. It returns nothing
- * if the configuration already contains the change, for example because the first answer was lost.
+ * renewed returns the fields of a change that differ after another revision has come first. It returns
+ * nothing if the configuration already contains the change, for example because the first answer was lost.
  * @param {Pick<Change, "request" | "diff" | "redraft">} change
  * @returns {Promise<Partial<Change> | undefined>}
  */

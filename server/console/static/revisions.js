@@ -1,6 +1,7 @@
 // The history of the configuration: its revisions, and the changes of reservations between them.
-import { known } from "./api.js";
+import { known, orEmpty } from "./api.js";
 import { ago, count, el, fill, person, problem, word } from "./dom.js";
+import { mainPart } from "./parts.js";
 import { keep } from "./refresh.js";
 import { table } from "./table.js";
 import { when } from "./times.js";
@@ -8,23 +9,26 @@ import { when } from "./times.js";
 /** @typedef {import("./api.js").Message} Message */
 /** @typedef {{show: (r: Message) => unknown, rollBack?: (r: Message) => unknown}} Actions */
 
+const noAudit = { records: [] };
+
 /**
- * keepRevisions keeps place filled with the history.
- * @type {(place: HTMLElement, left: AbortSignal, actions: Actions) => void}
+ * keepRevisions keeps place filled with the history of a part. Reservations outside the file belong to no
+ * part, so their changes are listed with the main text.
+ * @type {(place: HTMLElement, part: string, left: AbortSignal, actions: Actions) => void}
  */
-export function keepRevisions(place, left, actions) {
+export function keepRevisions(place, part, left, actions) {
   /** @type {Message[]} the revisions with their changes, which are slow to compute */
   let told = [];
   const load = async (/** @type {AbortSignal} */ signal) => {
-    const [{ revisions }, { records }] = await Promise.all([
-      known("/v1/config/revisions", {}, signal),
-      known("/v1/audit", { search: "reservation", page_size: 500 }, signal),
+    const [{ revisions = [] }, { records }] = await Promise.all([
+      orEmpty(known("/v1/config/revisions", { part }, signal)),
+      part === mainPart ? known("/v1/audit", { search: "reservation", page_size: 500 }, signal) : noAudit,
     ]);
     const changed = records.filter(
       (/** @type {Message} */ r) => r.outcome === "granted" && changesRecords(r));
     if (told[0]?.revision !== revisions[0]?.revision) {
       if (!place.firstChild) draw({ revisions, changed });
-      told = (await known("/v1/config/revisions", { changes: true }, signal)).revisions;
+      told = (await known("/v1/config/revisions", { part, changes: true }, signal)).revisions;
     }
     return { revisions: told, changed };
   };

@@ -20,6 +20,15 @@ export const mayIn = (role, subnet) =>
   mayWhere(role, (own) => contains(own, subnet) || contains(subnet, own));
 
 /**
+ * mayWrite reports whether the user may change the text of a part. No restricted account has the main text.
+ * @param {string} part
+ */
+export const mayWrite = (part) => may("ROLE_EDITOR", true) || (may("ROLE_EDITOR") && me.parts.includes(part));
+
+/** mayWriteAny reports whether the user may change the text of some part. */
+export const mayWriteAny = () => may("ROLE_EDITOR", true) || me.parts.some(mayWrite);
+
+/**
  * mayChangeReservation reports whether the user may change or delete a reservation.
  * @param {{address: string, prefix: string, subnet: string}} r
  */

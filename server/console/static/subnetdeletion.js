@@ -1,6 +1,7 @@
 // The dialogs that delete a subnet or a pool, and the way back.
 import { all, consult, get } from "./api.js";
 import { el, fill, many } from "./dom.js";
+import { mainPart, partOf } from "./parts.js";
 import { preview } from "./preview.js";
 import { perform } from "./results.js";
 import { changeOf } from "./subnetforms.js";
@@ -33,13 +34,15 @@ async function deleteRecords(records, send) {
 
 /**
  * deletion returns the argument of preview for a deletion. Its result has an Undo, which is refused after any
- * later revision.
+ * later revision of the same part.
  * @param {string} what
  * @param {string} path
  * @param {Message} request
  */
 async function deletion(what, path, request) {
   const change = await changeOf(await consult(path, { ...request, delete: true }));
+  const part = partOf(change.diff);
+  const text = part === mainPart ? "The configuration" : `The part ${part}`;
   /**
    * @type {(fields: import("./preview.js").Fitting, send: Sender) => Promise<import("./results.js").Result>}
    */
@@ -47,13 +50,14 @@ async function deletion(what, path, request) {
     const made = await send.post("/v1/config:apply", { ...change.request, ...fields });
     const before = fields.expected_revision;
     const undo = async (/** @type {Sender} */ again) => {
-      if ((await get("/v1/config")).revision.revision !== made.revision) {
+      if ((await get("/v1/config", { part })).revision.revision !== made.revision) {
         throw new Error(
-          `The configuration has changed again since the deletion. To restore the ${what}, ` +
+          `${text} has changed again since the deletion. To restore the ${what}, ` +
             `copy it from revision ${before} under Settings, Configuration.`);
       }
       const comment = `undo the deletion of ${what}`;
       await again.post("/v1/config:rollback", {
+        part,
         revision: before,
         expected_revision: made.revision,
         comment,

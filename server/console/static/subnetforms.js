@@ -3,14 +3,16 @@ import { consult, get, pathOf } from "./api.js";
 import { currentText } from "./changedlines.js";
 import { fileName } from "./configuration.js";
 import { ask } from "./dialog.js";
-import { el, field, lines, listed } from "./dom.js";
+import { el, field, fill, lines, listed } from "./dom.js";
 import { changedFields, refuseConflicts } from "./editing.js";
 import { showSettings } from "./inherited.js";
 import { go, pageOfSubnet } from "./links.js";
 import { optionFields, optionsOf, optionValues } from "./options.js";
+import { listParts, partOf, partOptions } from "./parts.js";
 import { preview } from "./preview.js";
 import { compared } from "./rebase.js";
 import { perform, report } from "./results.js";
+import { mayWrite } from "./rights.js";
 
 /** @typedef {import("./api.js").Message} Message */
 /** @typedef {import("./dialog.js").Values} Values */
@@ -59,9 +61,11 @@ const formOf = (prefix, ...fields) => fitTo(prefix, el("div.fields", {}, fields)
  * @param {Message} given
  */
 export async function addSubnet(given = {}) {
+  const part = el("select", { name: "part" });
+  const choice = el("label.whole", { hidden: true }, "Part of the configuration", part);
   const label = addressField("prefix", "Prefix", { required: true, value: given.prefix });
   const prefix = /** @type {HTMLInputElement} */ (label.querySelector("input"));
-  const known = () => optionsOf(prefix.value.includes(":") ? "::/0" : "0.0.0.0/0");
+  const known = () => optionsOf(prefix.value.includes(":") ? "::/0" : "0.0.0.0/0", "", undefined, part.value);
   const inheriting = settings(given);
   const inherit = () =>
     known().then(
@@ -74,16 +78,28 @@ export async function addSubnet(given = {}) {
     autofocus: Boolean(given.prefix),
   });
   const form = formOf(prefix.value, label, pools,
+    choice,
     exclusions(given),
     inheriting,
     about(given),
     optionFields(given, known, ownFields));
   prefix.addEventListener("input", () => fitTo(prefix.value, form));
   prefix.addEventListener("change", inherit);
+  part.addEventListener("change", inherit);
   inherit();
+  // The form does not wait for the node. Without the list, the subnet goes to the main text.
+  listParts().then(
+    (parts) => {
+      if (parts.length < 2) return;
+      fill(part, partOptions(parts.map((p) => p.name).filter(mayWrite)));
+      choice.hidden = false;
+      inherit();
+    },
+    () => {});
   const page = location.hash;
   const added = await propose("New subnet", "/v1/subnets:draft", form, async (values) => ({
     ...settingsBody(values),
+    part: values.part,
     single_lease_time: true,
     pools: ranges(values.pools),
     options: changedOptions({}, values),
@@ -297,12 +313,13 @@ export const changePool = (prefix, pool) =>
   });
 
 /**
- * changeOf compares a draft with the active configuration, and returns a part of the argument for preview.
+ * changeOf compares a draft with the active configuration, and returns the basis of the argument for preview.
  * @param {Message} draft
  */
 export async function changeOf(draft) {
   const request = { source: draft.source, name: fileName, expected_revision: draft.revision };
-  const [diff, current] = await Promise.all([compared(request), currentText()]);
+  const diff = await compared(request);
+  const current = await currentText(partOf(diff));
   return { request, diff, current };
 }
 
@@ -320,14 +337,14 @@ const ranges = (text) =>
     .filter(Boolean);
 
 /**
- * draftOf returns a draft that is based on the same revision as bodyOf has read, so that no change by
- * somebody else escapes bodyOf.
+ * draftOf returns a draft whose part has not changed since bodyOf has read it, so that no change by somebody
+ * else escapes bodyOf. A draft has the last revision of its own part, which can be older than the cluster's.
  * @type {(path: string, bodyOf: () => Promise<Message>) => Promise<Message>}
  */
 async function draftOf(path, bodyOf) {
   const { revision } = await get("/v1/subnets", { page_size: 1 });
   const draft = await consult(path, await bodyOf());
-  return draft.revision === revision ? draft : draftOf(path, bodyOf);
+  return Number(draft.revision) <= Number(revision) ? draft : draftOf(path, bodyOf);
 }
 
 /**

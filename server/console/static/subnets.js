@@ -5,7 +5,7 @@ import { devicesOf, go, leasesOf, pageOfSubnet } from "./links.js";
 import { subnetLoader } from "./lookup.js";
 import { menu } from "./menu.js";
 import { reservationTable, reserve } from "./reservations.js";
-import { mayIn } from "./rights.js";
+import { mayIn, mayWrite, mayWriteAny } from "./rights.js";
 import { allSubnets, lister } from "./search.js";
 import { deletePool, deleteSubnet } from "./subnetdeletion.js";
 import { addSubnet, changeGlobalOptions, changePool, changeSubnet } from "./subnetforms.js";
@@ -14,8 +14,6 @@ import { when } from "./times.js";
 import { view } from "./view.js";
 
 /** @typedef {import("./api.js").Message} Message */
-
-const mayChange = () => may("ROLE_EDITOR", true);
 
 /** @type {import("./links.js").Page} */
 export const subnets = (place, name, ...more) => (name ? subnetPage : subnetList)(place, name, ...more);
@@ -34,13 +32,13 @@ function subnetList(place, _, parameters, left) {
       ]),
     "Global options…");
   const button = el("button.main", { onclick: () => addSubnet() }, "New subnet…");
-  place.append(mayChange() ? el("div.row.end", {}, global, button) : "", found);
+  place.append(mayWriteAny() ? el("div.row.end", {}, may("ROLE_EDITOR", true) && global, button) : "", found);
   const options = { noun: "subnet", summary: totalsOf, filter: "Name, prefix, shared network or note" };
   view(found, left, allSubnets, (list) => subnetTable(list, options, actionsOf), { every: 5000 });
   const prefix = parameters.get("new");
   if (prefix == null) return;
   history.replaceState(null, "", "#/subnets");
-  if (mayChange()) addSubnet({ prefix, routers: parameters.get("router"), asked: true });
+  if (mayWriteAny()) addSubnet({ prefix, routers: parameters.get("router"), asked: true });
   else
     found.before(
       el("p.problem", {},
@@ -58,7 +56,7 @@ function actionsOf(s) {
   return [
     ["Devices", () => go(devicesOf({ subnet: s.prefix }))],
     ["Leases", () => go(leasesOf(s.prefix))],
-    ...(mayChange() ? changes : []),
+    ...(mayWrite(s.part) ? changes : []),
   ];
 }
 
@@ -125,13 +123,13 @@ function sectionsOf(subnet, usage, reserved, pool) {
       el("a.button", { href: devicesOf({ subnet: prefix }) }, "Devices"),
       el("a.button", { href: leasesOf(prefix) }, "Leases"),
       !prefix.includes(":") && el("a.button", { href: "#/map/" + prefix }, "Address map"),
-      mayChange() && [
+      mayWrite(subnet.part) && [
         el("button.apart", { onclick: () => changeSubnet(prefix) }, "Change subnet…"),
         menu(prefix, () => [["Delete subnet", () => deleteSubnet(subnet), true]]),
       ],
     ),
     factsOf(subnet),
-    heading("Pools", mayChange(), "New pool…", () => changePool(prefix)),
+    heading("Pools", mayWrite(subnet.part), "New pool…", () => changePool(prefix)),
     poolTable(subnet, pool),
     subnet.pools.length > 0 && [el("h2", {}, "Pool addresses in use"), curves(usage)],
     el("h2", {}, "Options for clients"),
@@ -233,7 +231,7 @@ const poolTable = (s, chosen) =>
       p.classes.join(", "),
       [p.from && `from ${when(p.from)}`, p.until && `until ${when(p.until)}`].filter(Boolean).join(" ") ||
         (p.closed ? "" : "always"),
-      mayChange() &&
+      mayWrite(s.part) &&
         menu(p.range, () => [
           ["Change", () => changePool(s.prefix, p)],
           ["Delete", () => deletePool(s.prefix, p), true],

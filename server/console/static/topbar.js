@@ -64,7 +64,7 @@ export function keepTopBar(left, { expired, loginChanged, rightsChanged }) {
   const pace = { every: 1000, patience: 3000, limit: 2000, failed };
   keep(margin, left, (signal) => get("/v1/cluster", {}, signal), show, pace);
 
-  const rights = () => JSON.stringify([me.role, me.subnets]);
+  const rights = () => JSON.stringify([me.role, me.subnets, me.parts]);
   const load = (/** @type {AbortSignal} */ signal) =>
     Promise.all([get("/v1/alarms", {}, signal), get("/v1/whoami", {}, signal)]);
   const critical = part("#critical");

@@ -33,7 +33,7 @@ test("only a GET asks for a quiet answer", async () => {
 
 test("a cluster without a configuration has no text", async () => {
   const logged = emptyNode();
-  assert.deepEqual([await currentText(), logged], ["", []]);
+  assert.deepEqual([await currentText("main"), logged], ["", []]);
 });
 
 test("the text needs one request", async () => {
@@ -43,12 +43,12 @@ test("the text needs one request", async () => {
     paths.push(path);
     return { revision: { source: "subnets: []" } };
   });
-  assert.deepEqual([await currentText(), paths], ["subnets: []", ["/v1/config"]]);
+  assert.deepEqual([await currentText("main"), paths], ["subnets: []", ["/v1/config?part=main"]]);
 });
 
 test("an outage does not count as a missing configuration", async () => {
   fakeNode(() => refusal(503, "no quorum"));
-  await assert.rejects(currentText(), { status: 503 });
+  await assert.rejects(currentText("main"), { status: 503 });
 });
 
 test("other answers with a code are data", async () => {
