@@ -66,7 +66,8 @@ func (r *rig) withSystemd(i int) operator {
 			journal, _ := o.node.Exec(context.Background(), "env", o.shell("journalctl -n 80")...)
 			r.t.Logf("systemd wrote:\n%s\n%s", b.Output(), journal)
 		}
-		if err := errors.Join(b.Signal(syscall.SIGTERM), b.Wait(context.Background())); err != nil {
+		_ = b.Signal(syscall.SIGTERM) // The test may have killed the machine already.
+		if err := b.Wait(context.Background()); err != nil {
 			r.t.Errorf("%v: %s", err, b.Output())
 		}
 	})

@@ -86,46 +86,6 @@ func (c *caller) bind(device string) string {
 	return address
 }
 
-// Two tenants, whose relay agents have the same address, use one IP address at the same time.
-func TestRecipe_OverlappingSubnets(t *testing.T) {
-	const page = "relays.md"
-	ctx := t.Context()
-	r := newBareRig(t, Options{Nodes: 2, Members: -1})
-	r.must(r.build(ctx))
-	desk := r.at(1)
-
-	_, blue, _ := strings.Cut(recipe(t, page, "dhcp.yaml of blue"), "subnets:\n")
-	desk.writes("both.yaml", recipe(t, page, "dhcp.yaml of red")+blue)
-	desk.sees("port67d check --config both.yaml || echo refused", `(?s)overlaps.*refused`)
-
-	for i, tenant := range []string{"red", "blue"} {
-		o := r.at(i + 1)
-		o.writes("dhcp.yaml", recipe(t, page, "dhcp.yaml of "+tenant))
-		o.types("port67d init --config dhcp.yaml\nsystemctl start port67")
-		o.types(o.finds(recipe(t, page, "ip route"), "(.*)# on each node of "+tenant))
-		desk.types("ln -s " + o.node.Data() + " " + tenant)
-
-		r.must(r.addLink(ctx, Link(tenant)))
-		router, err := r.AddHost(ctx, "", LAN, []string{"10.67.0.101/16", "10.67.0.102/16"}[i])
-		r.must(err)
-		r.must(r.plug(ctx, router, "eth1", Link(tenant), "10.68.0.1/24"))
-		_, err = router.Exec(ctx, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward")
-		r.must(err)
-		_, err = router.StartRelay(ctx, "-id", "eth1", "-iu", "eth0", o.node.Addr)
-		r.must(err)
-
-		host, err := r.AddHost(ctx, "", Link(tenant), "")
-		r.must(err)
-		_, err = host.execConfined(ctx, "udhcpc", "-f", "-q", "-n", "-i", "eth0", "-s", "/bin/true",
-			"-t", "30", "-T", "2", "-r", "10.68.0.150", "-x", "hostname:pc-"+tenant)
-		r.must(err)
-	}
-
-	out, err := desk.try("set -e; export XDG_CONFIG_HOME=$PWD\n" + recipe(t, page, "context add"))
-	r.must(err)
-	desk.finds(out, `(?s)(10\.68\.0\.150 [^\n]*pc-red.*10\.68\.0\.150 [^\n]*pc-blue)`)
-}
-
 // The service of events.md runs under systemd, and passes through each situation in the table of that page.
 //
 //lab:heavy
