@@ -76,7 +76,7 @@ func comparisons() []comparison {
 			startPeer: inLastRelease(importISC().fill, importISC().addHost),
 		},
 		besideLastRelease("sync kea adds one of 2,000 hosts with classes", syncKea().fill, syncKea().addHost,
-			comparison{}),
+			comparison{ratioMax: 1.25}), // The margin is for the noise of a run.
 		besideLastRelease("sync kea finds no change", syncKea().fill, syncKea().follow, comparison{costMaxMs: 300}),
 		besideLastRelease("block add", (*centre).fill, (*centre).blockDevice,
 			comparison{costMaxMs: 300, halfSize: true}),

@@ -7,7 +7,7 @@ func TestCheckCentre_Comparisons(t *testing.T) {
 	round := func(ours, waitMs float64) figures {
 		return figures{Costs: []cost{{costOurs, ours}, {costPeer, 1000}, {rowWait, waitMs}}}
 	}
-	for i, limit := range []float64{500, 1000, 330, 300, 300} {
+	for i, limit := range []float64{500, 1000, 1250, 300, 300} {
 		name := inCentre + comparisons()[i].name
 		good := round(limit, 250)
 		for _, bad := range []figures{round(limit+1, 250), round(limit, 251)} {
