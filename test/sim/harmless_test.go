@@ -24,12 +24,14 @@ var harmless = []struct{ why, names string }{
 	{"it only lifts a wait after a take-over, which test/stories plays", "ReplaceNode.Outdone"},
 	{"it only decides what ends a drain, which test/stories plays on real nodes", "DrainNode.Cause"},
 	{"the leader acts on it with forced deletions, which test/stories plays", "setting:identity.old-device-gone"},
+	{"they only say which texts a revision stores", "SetConfig.Parts SetConfig.KeepsMain"},
+	{"a part is a level of inheritance, which TestAnyConfig_P1 and test/stories play with restores", "file:part"},
 	{"certificates decide who is a node, not what a node does", "ChangeAuthority"},
 	{
 		"names in the DNS follow the leases",
 		`LeadZones NoteRecords PutZoneKey DeleteZoneKey RetryNames file:ddns-zones table:Zone setting:ddns.domain
-		setting:ddns.transfer reservation:hostname Bind.Client.Unnamed Offer.Client.Unnamed Extend.Booted
-		TakeLease.Client.Hostname ChangeReservations.Changes.Record.Hostname`,
+		setting:ddns.transfer setting:ddns.generate reservation:hostname Bind.Client.Unnamed Offer.Client.Unnamed
+		Extend.Booted TakeLease.Client.Hostname ChangeReservations.Changes.Record.Hostname`,
 	},
 	{
 		"event receivers, leasequeries and the list of other servers only report",
